@@ -188,6 +188,13 @@ def run(program, only="", without="", width=0, environment=None, deadline=None, 
     return run
 
 
+def count(program, only):
+    """The number of tests that `only` matches."""
+    words = [program, "--testing-library", "swift-testing", "--list-tests"]
+    names = subprocess.run(words, capture_output=True, text=True, check=True).stdout.splitlines()
+    return sum(bool(re.match(only, name)) for name in names)
+
+
 def follow(process, path, reader, deadline):
     """Reads the events until the process has ended; says why it did not come to its end by itself."""
     last, rest, stream = time.monotonic(), "", None

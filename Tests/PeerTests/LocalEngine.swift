@@ -29,10 +29,13 @@ final class LocalEngine: Sendable {
         self.lines = lines
     }
 
-    /// `hasNetworks`: whether it can take part in a swarm of its own.
+    /// Runs `body` with a new engine, and removes it in every case.
+    ///
+    /// `hasNetworks`: whether it can take part in a swarm of its own. `flags`: for dockerd.
     static func run<Result: Sendable>(
         _ kind: Kind = .dockerd,
         hasNetworks: Bool = false,
+        flags: [String] = [],
         _ body: (LocalEngine) async throws -> Result
     ) async throws -> Result {
         let folder = try Folder()
@@ -44,7 +47,8 @@ final class LocalEngine: Sendable {
             [
                 Repository.root.appending(path: "fixtures/docker/\(kind.rawValue)").path,
                 space, directory,
-            ] + (hasNetworks ? ["networks"] : []),
+                hasNetworks ? "networks" : "alone",
+            ] + flags,
             in: folder,
             lines: lines
         )

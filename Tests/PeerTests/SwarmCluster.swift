@@ -13,13 +13,14 @@ struct SwarmCluster: Sendable {
 
     static func run(
         count: Int,
+        enginesHaveNetworks: Bool = false,
         _ body: (SwarmCluster) async throws -> Void
     ) async throws {
         try await withNamespace { middle in
             for words in ["add br0 type bridge", "set br0 up"] {
                 _ = try await Harness.require("ip -n \(middle.name) link \(words)")
             }
-            try await add([], count, middle, body)
+            try await add([], count, enginesHaveNetworks, middle, body)
         }
     }
 
@@ -27,6 +28,7 @@ struct SwarmCluster: Sendable {
     private static func add(
         _ nodes: [SwarmSession],
         _ count: Int,
+        _ enginesHaveNetworks: Bool,
         _ middle: Namespace,
         _ body: (SwarmCluster) async throws -> Void
     ) async throws {
@@ -36,9 +38,10 @@ struct SwarmCluster: Sendable {
         let number = nodes.count
         try await SwarmSession.run(
             name: names[number],
+            engineHasNetworks: enginesHaveNetworks,
             prepare: { engine in try await connect(engine, number, middle) }
         ) { session in
-            try await add(nodes + [session], count, middle, body)
+            try await add(nodes + [session], count, enginesHaveNetworks, middle, body)
         }
     }
 

@@ -16,11 +16,14 @@ struct SwarmSession: Sendable {
         name: String = "one",
         by kind: LocalEngine.Kind = .dockerd,
         engineHasNetworks: Bool = false,
+        engineFlags: [String] = [],
         as words: [String] = [],
+        environment: [String: String] = [:],
         prepare: (LocalEngine) async throws -> Void = { _ in },
         _ body: (SwarmSession) async throws -> Void
     ) async throws {
-        try await LocalEngine.run(kind, hasNetworks: engineHasNetworks) { engine in
+        try await LocalEngine.run(kind, hasNetworks: engineHasNetworks, flags: engineFlags) {
+            engine in
             try await prepare(engine)
             let memory = "/dev/shm/\(engine.space)"
             defer { try? FileManager.default.removeItem(atPath: memory) }
@@ -31,7 +34,7 @@ struct SwarmSession: Sendable {
                     "WAGGLE_ENGINE_SOCKET": engine.socketPath,
                     // The engine sees no file system that the daemon mounts after its start.
                     "RUNTIME_DIRECTORY": memory,
-                ],
+                ].merging(environment) { $1 },
                 prefix: ["nsenter", "--net=/run/netns/\(engine.space)"] + words
             )
             try await withNode(start) { node in

@@ -41,7 +41,16 @@ package enum Repository {
 
 /// A program of this machine, looked up as a shell does.
 package enum Tool {
-    package static let searchPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+    /// Where `.ci/tools` puts the current dockerd, `docker`, nft and ip.
+    package static let currentFolder = Repository.root.appending(path: ".build-tools/bin").path
+    /// Whether the machine's own versions are used although there are current ones.
+    @TaskLocal package static var usesInstalled = false
+
+    package static var searchPath: String {
+        (usesInstalled ? "" : currentFolder + ":")
+            + "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+    }
+
     /// Debian's own Python, for which python3-dnspython is installed.
     package static let python = "/usr/bin/python3"
 

@@ -4,7 +4,8 @@ package import Testing
 
 /// Requirements of tests.
 ///
-/// A test is skipped, with the reason, if the machine does not meet one.
+/// A test is skipped, with the reason, if the machine does not meet one. In the gate, a reason
+/// that begins with `not installed` is a failure.
 package enum Requirement {
     /// Permission to create and enter network namespaces.
     package static let namespaces: ConditionTrait = .enabled(
@@ -26,7 +27,16 @@ package enum Requirement {
     package static func pythonModule(_ name: String) -> ConditionTrait {
         .enabled(
             if: FileManager.default.fileExists(atPath: "/usr/lib/python3/dist-packages/\(name)"),
-            "needs python3-\(name)"
+            "not installed: python3-\(name)"
+        )
+    }
+
+    /// The test needs the versions that `.ci/tools` unpacks.
+    package static func currentTools(_ names: String...) -> ConditionTrait {
+        let missing = names.filter { Tool.path("\(Tool.currentFolder)/\($0)") == nil }
+        return .enabled(
+            if: missing.isEmpty,
+            "not installed: current \(missing.joined(separator: ", ")); run .ci/tools"
         )
     }
 

@@ -85,7 +85,9 @@ extension Requirement {
     static let serf: ConditionTrait = tools("serf")
 
     /// The memberlist node, which is built from source.
-    static let memberlist: ConditionTrait = .enabled("a Go compiler and memberlist's sources") {
+    static let memberlist: ConditionTrait = .enabled(
+        "not installed: a Go compiler and memberlist's sources"
+    ) {
         guard Tool.has("go") else { return false }
         if case .success = await MemberlistPeer.program.value { return true }
         return false
