@@ -1,6 +1,6 @@
 import Base
 
-/// Replaces the keys of gossip between nodes every 12 hours.
+/// Replaces the keys of gossip between nodes every 12 hours, and after a node was removed.
 ///
 /// Each subsystem has three keys: nodes encrypt with the middle one and accept all. A rotation
 /// drops the oldest and adds a new one, which nodes have for 12 hours before the first of them
@@ -9,20 +9,25 @@ import Base
 /// Nodes whose keys are one rotation apart understand each other. A leader whose calendar is ahead
 /// would begin with a rotation, perhaps at once after that of its predecessor, so it waits first:
 /// a node that has not heard of the previous keys by then counts as down.
+///
+/// A removed node has all three keys, so three rotations follow each other quickly. The low half of
+/// a key's `lamportTime` stands for the last node that was removed before the key was made. So
+/// any leader can tell from the state which keys must go, without trusting a clock.
 struct KeyRotation: Sendable {
     static let period = Duration.seconds(12 * 3600)
     private static let pause = Duration.seconds(60)
+    /// Between the rotations after a removal; nodes with a session need milliseconds for one.
+    private static let removalPause = Duration.seconds(10)
     private static let keyBytes = 16
 
-    /// When the leader may replace keys at the earliest.
-    private let earliest: Timestamp
+    /// When the leader's term began.
+    private let begin: Timestamp
     /// Bytes for new keys that no key has yet.
     private var fresh: [UInt8] = []
     /// The clock of the keys that were proposed with these bytes.
     private var proposed: UInt64?
 
-    /// `begin`: when the leader's term began.
-    init(from begin: Timestamp) { earliest = begin.advanced(by: Self.pause) }
+    init(from begin: Timestamp) { self.begin = begin }
 
     var isEmpty: Bool { fresh.isEmpty }
 
@@ -36,7 +41,18 @@ struct KeyRotation: Sendable {
         guard !isEmpty, let cluster = state.cluster?.value, !cluster.keys.isEmpty else {
             return nil
         }
-        return max(cluster.keysRotatedAt.advanced(by: Self.period), earliest)
+        if let mark = Self.removalMark(cluster),
+            cluster.keys.contains(where: { UInt32(truncatingIfNeeded: $0.lamportTime) != mark })
+        {
+            return max(cluster.keysRotatedAt, begin).advanced(by: Self.removalPause)
+        }
+        return max(cluster.keysRotatedAt.advanced(by: Self.period), begin.advanced(by: Self.pause))
+    }
+
+    /// A hash (FNV-1a) of the node that was removed last; nil if none was.
+    private static func removalMark(_ cluster: Cluster) -> UInt32? {
+        cluster.blacklist.last?.commonName.utf8
+            .reduce(2_166_136_261) { ($0 ^ UInt32($1)) &* 16_777_619 }
     }
 
     mutating func proposals(for state: ClusterState, at time: Timestamp) -> [Command] {
@@ -52,7 +68,9 @@ struct KeyRotation: Sendable {
             let old = cluster.keys.filter { $0.subsystem == subsystem }
                 .sorted { $0.lamportTime < $1.lamportTime }
             guard rest.count >= Self.keyBytes, var key = old.last else { return [] }
-            new.keyClock += 1
+            new.keyClock =
+                Self.removalMark(cluster).map { (new.keyClock >> 32 + 1) << 32 | UInt64($0) }
+                ?? new.keyClock + 1
             key.lamportTime = new.keyClock
             key.key = Array(rest.prefix(Self.keyBytes))
             rest = rest.dropFirst(Self.keyBytes)

@@ -31,14 +31,23 @@ extension SwarmWorld {
 
     /// Checks that each node can read what every other one sends.
     ///
-    /// A node that was away has a moment to hear of new keys.
+    /// A node that was away has a moment to hear of new keys. After a removal all keys change, so
+    /// it needs a manager for that; the removed node must stay out.
     func lookAtKeys() {
         let clock = state.cluster?.value.keyClock ?? 0
         if clock > checks.keyClock, checks.keyClock > 0 { figures["rotations", default: 0] += 1 }
         checks.keyClock = clock
+        let removed = state.cluster?.value.blacklist.map(\.commonName) ?? []
+        if !removed.isEmpty {
+            let settled = checks.steadySince?.advanced(
+                milliseconds: SwarmChecks.silenceMilliseconds
+            )
+            guard let settled, settled <= now else { return }
+        }
         let talking = machines.filter { machine in
             machine.session != nil && machine.awaySince == nil && !machine.identity.keys.isEmpty
                 && machine.backSince.advanced(milliseconds: SwarmChecks.silenceMilliseconds) <= now
+                && !removed.contains("\(machine.identity.node ?? .none)")
         }
         for sender in talking {
             for receiver in talking where !receiver.identity.keys.contains(sender.identity.keys[0])
