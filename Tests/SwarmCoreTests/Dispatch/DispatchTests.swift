@@ -29,6 +29,44 @@ struct DispatchTests {
         #expect(addresses == ["10.0.0.1"])
     }
 
+    @Test("a node whose engine is down since its start keeps its resources and labels")
+    func problem() throws {
+        var reception = try Reception()
+        let node = try reception.cluster.makeNode("a")
+        let link = try reception.begin(node)
+        var full = NodeDescription()
+        full.resources = Resources()
+        full.engine = NodeDescription.Engine()
+        full.engine?.labels = ["disk": "ssd"]
+        _ = try reception.say(.describe(full), on: link)
+        var bare = NodeDescription()
+        bare.problem = "no engine"
+        _ = try reception.say(.describe(bare), on: link)
+        try reception.wait(milliseconds: 100)
+        full.problem = "no engine"
+        #expect(reception.cluster.state.node(node)?.description == full)
+    }
+
+    @Test("a problem that ends before the log has it does not stay")
+    func shortProblem() throws {
+        var reception = try Reception()
+        let node = try reception.cluster.makeNode("a")
+        let link = try reception.begin(node)
+        var description = NodeDescription()
+        description.resources = Resources()
+        description.engine = NodeDescription.Engine()
+        try reception.say(.describe(description), on: link)
+        reception.holdsProposals = true
+        for problem in ["no engine", nil] {
+            description.problem = problem
+            try reception.say(.describe(description), on: link)
+        }
+        reception.holdsProposals = false
+        try reception.apply()
+        try reception.settle()
+        #expect(reception.cluster.state.node(node)?.description == description)
+    }
+
     @Test("a node gets what changed, and never a status that it reported itself")
     func changes() throws {
         var reception = try Reception()

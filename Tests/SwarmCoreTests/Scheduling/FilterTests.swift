@@ -102,6 +102,12 @@ struct FilterCase: Sendable, CustomTestStringConvertible {
             have: { _ in }
         ),
         FilterCase(
+            "a working engine",
+            "1 node not available for new tasks); closest is poor: it cannot run tasks: no nft",
+            need: { _ in },
+            have: { $0.problem = "no nft" }
+        ),
+        FilterCase(
             "a platform",
             "unsupported platform on 1 node); closest is poor: its platform is linux/arm64",
             need: { $0.task.placement = place { $0.platforms = [platform("linux", "amd64")] } },

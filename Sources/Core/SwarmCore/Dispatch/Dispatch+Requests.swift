@@ -170,7 +170,17 @@ extension Dispatch {
     // MARK: Reports
 
     mutating func describe(_ node: NodeID, _ description: NodeDescription, on id: LinkID) {
-        if state.find(node)?.value.description == description { return }
+        let known = state.find(node)?.value.description
+        var description = description
+        // A node whose engine has not answered since it started knows no resources and labels.
+        // Without them it would lose the tasks that need some, which may still run.
+        if let problem = description.problem, description.resources == nil, var kept = known {
+            kept.problem = problem
+            kept.tls = description.tls
+            description = kept
+        }
+        // An earlier description may still be on its way into the log.
+        if known == description, !queue.contains(.description(node)) { return }
         queue.add(.description(node), [.describeNode(node, description)], nil, on: id)
     }
 

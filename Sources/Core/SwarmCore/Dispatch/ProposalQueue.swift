@@ -40,6 +40,9 @@ struct ProposalQueue {
 
     var nextWake: Moment? { sent.isEmpty && !order.isEmpty ? notBefore : nil }
 
+    /// Whether an entry waits or is on its way.
+    func contains(_ key: Key) -> Bool { waiting[key] != nil || sent.contains { $0.key == key } }
+
     mutating func add(
         _ key: Key,
         _ commands: [Command],

@@ -22,7 +22,7 @@ struct PlacementCheck: Sendable {
 
     /// Whether the node accepts new tasks of the service.
     func takes(_ node: Node) -> Bool {
-        node.status.state == .ready && node.spec.availability == .active && fits(node)
+        node.takesTasks && fits(node)
     }
 
     func fits(_ node: Node) -> Bool {

@@ -38,7 +38,7 @@ struct NodeFilter: Sendable {
 
     /// Returns the first failed filter of those that do not depend on the node's tasks.
     func fixedRefusal(of node: Node) -> PlacementFilter? {
-        if node.status.state != .ready || node.spec.availability != .active { return .ready }
+        if !node.takesTasks { return .ready }
         if !needs.plugins.isEmpty, !missingPlugins(on: node).isEmpty { return .plugins }
         if !constraints.allSatisfy({ $0.holds(for: node) }) { return .constraints }
         return fitsPlatform(node) ? nil : .platform
@@ -104,6 +104,8 @@ struct NodeFilter: Sendable {
             lacks.append("it is not ready")
         } else if node.spec.availability != .active {
             lacks.append(node.spec.availability == .drain ? "it is drained" : "it is paused")
+        } else if let problem = node.description?.problem {
+            lacks.append("it cannot run tasks: \(problem)")
         }
         lacks += missingResources(of: load)
         lacks += missingPlugins(on: node).map { "no \($0.kind) plugin \($0.name)" }
@@ -127,7 +129,7 @@ struct NodeFilter: Sendable {
     func distance(of load: NodeLoad) -> UInt64 {
         let node = load.node.value
         var distance: UInt64 = 0
-        if node.status.state != .ready || node.spec.availability != .active { distance += 1 << 50 }
+        if !node.takesTasks { distance += 1 << 50 }
         if !needs.plugins.isEmpty { distance += UInt64(missingPlugins(on: node).count) << 40 }
         for constraint in constraints where !constraint.holds(for: node) { distance += 1 << 40 }
         if !fitsPlatform(node) { distance += 1 << 45 }

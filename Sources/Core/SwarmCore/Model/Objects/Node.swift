@@ -43,6 +43,11 @@ package struct Node: Hashable, TreeValue {
     }
 
     package var hostname: String { description?.hostname ?? "" }
+
+    /// Whether new tasks may be placed on the node.
+    var takesTasks: Bool {
+        status.state == .ready && spec.availability == .active && description?.problem == nil
+    }
 }
 
 /// A manager's part in the consensus.
@@ -93,6 +98,17 @@ package struct NodeDescription: Hashable, Sendable {
     package var isFIPS = false
 
     package init() {}
+
+    /// Why the node cannot run tasks; nil if it can.
+    ///
+    /// It is kept as an engine label, because managers of every version can store that.
+    package var problem: String? {
+        get { engine?.labels["waggle.problem"] }
+        set {
+            if newValue != nil, engine == nil { engine = Engine() }
+            engine?.labels["waggle.problem"] = newValue
+        }
+    }
 }
 
 package struct Certificate: Hashable, Sendable {
