@@ -41,15 +41,14 @@ struct ModelKernel: Equatable {
 
     private(set) var spaces: [OverlayPlace: Space] = [.node: Space()]
     private(set) var rules: [NodeRules.Table: ShownRules] = [:]
-    var dockerUser: DockerUserChain?
+    var forwardFilter: ForwardFilter?
 
     /// What the data plane reads.
     var view: KernelView {
         var view = KernelView(
             node: shown(.node),
             rules: rules,
-            dockerUser: dockerUser,
-            isForwarding: spaces[.node]?.settings["ipv4/ip_forward"] == "1"
+            forwardFilter: forwardFilter
         )
         for (place, space) in spaces {
             switch place {
@@ -100,8 +99,10 @@ struct ModelKernel: Equatable {
             }
         case 2 where end.place == .node:
             rules = rules.mapValues { _ in .other }
-            if let count = dockerUser?.rules.count, count > 2 {
-                dockerUser?.rules.remove(at: Int(generator.below(UInt32(count - 2))) + 1)
+            if let count = forwardFilter?.rules[.dockerUser]?.count, count > 2 {
+                forwardFilter?.rules[.dockerUser]?.remove(
+                    at: Int(generator.below(UInt32(count - 2))) + 1
+                )
             }
         case 3: try? change(end) { $0.isIsolated = $0.bridge != nil }
         case 4:
@@ -213,15 +214,16 @@ struct ModelKernel: Equatable {
             guard var filter = spaces[place]?.filter else { throw Refusal(description: "no rules") }
             try filter.change(change)
             spaces[place]?.filter = filter
-        case .addDockerRule(let rule, let number):
-            let count = dockerUser?.rules.count ?? -1
+        case .addForwardRule(let rule, let number):
+            let count = forwardFilter?.rules[rule.chain]?.count ?? -1
             try check((1...(count + 1)).contains(number), "no place \(number)")
-            dockerUser?.rules.insert(rule.text, at: number - 1)
-        case .removeDockerRule(let rule):
-            guard let place = dockerUser?.rules.firstIndex(of: rule.text) else {
+            forwardFilter?.rules[rule.chain]?.insert(rule.text, at: number - 1)
+        case .removeForwardRule(let rule):
+            guard let place = forwardFilter?.rules[rule.chain]?.firstIndex(of: rule.text) else {
                 throw Refusal(description: "no rule \(rule)")
             }
-            dockerUser?.rules.remove(at: place)
+            forwardFilter?.rules[rule.chain]?.remove(at: place)
+        case .setFirewallZone: throw Refusal(description: "firewalld is not running")
         }
     }
 

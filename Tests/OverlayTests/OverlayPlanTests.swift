@@ -64,12 +64,12 @@ struct OverlayPlanTests {
     )
     func convergence(seed: Int) throws {
         var world = World(generator: SeededGenerator(seed: UInt64(seed)))
-        let chain =
-            seed % 2 == 0
-            ? DockerUserChain(rules: ["-s 192.0.2.1 -j DROP", "-j RETURN"], isolations: ["DOCKER"])
-            : nil
+        let listing =
+            "-N DOCKER\n-A FORWARD -j DOCKER-USER\n-A DOCKER-USER -s 192.0.2.1 -j DROP\n"
+            + "-A DOCKER-USER -j RETURN\n"
+        let chain = seed % 2 == 0 ? ForwardFilter(listing: listing) : nil
         var kernel = ModelKernel()
-        kernel.dockerUser = chain
+        kernel.forwardFilter = chain
         for _ in 0..<20 {
             var tables = try world.tables()
             for container in tables.containers { kernel.start(container) }
@@ -100,7 +100,7 @@ struct OverlayPlanTests {
             #expect(OverlayPlan(from: kernel.view, to: tables).steps == [])
 
             var fresh = ModelKernel()
-            fresh.dockerUser = chain
+            fresh.forwardFilter = chain
             for case .container(let path) in kernel.spaces.keys {
                 guard let container = tables.containers.first(where: { $0.namespace == path })
                 else { continue }
@@ -114,12 +114,12 @@ struct OverlayPlanTests {
             }
             #expect(Self.essence(ended) == Self.essence(fresh))
             #expect(kernel.rules == fresh.rules)
-            #expect(kernel.dockerUser == fresh.dockerUser)
+            #expect(kernel.forwardFilter == fresh.forwardFilter)
         }
         try Self.run(&kernel, OverlayTables())
         #expect(kernel.view.node.isEmpty && kernel.view.networks.isEmpty)
         #expect(kernel.rules.isEmpty)
-        #expect(kernel.dockerUser == chain)
+        #expect(kernel.forwardFilter == chain)
         #expect(kernel.spaces.values.allSatisfy { $0.devices.isEmpty && $0.routes.isEmpty })
     }
 

@@ -45,44 +45,6 @@ struct OverlayValuesTests {
             #expect(OverlayPeer(address: address, hardware: hardware, node: node) == nil)
         }
     }
-
-    @Test("in Docker's chain, rules follow those of the administrator")
-    func dockerUser() throws {
-        // Printed by iptables 1.8.9 beside dockerd 20.10.24, with one rule added by hand.
-        let listing = """
-            -P INPUT ACCEPT
-            -P FORWARD DROP
-            -P OUTPUT ACCEPT
-            -N DOCKER
-            -N DOCKER-ISOLATION-STAGE-1
-            -N DOCKER-ISOLATION-STAGE-2
-            -N DOCKER-USER
-            -A FORWARD -j DOCKER-USER
-            -A DOCKER-ISOLATION-STAGE-2 -o docker0 -j DROP
-            -A DOCKER-USER -s 192.0.2.7/32 -j DROP
-            -A DOCKER-USER -j RETURN
-
-            """
-        let chain = try #require(DockerUserChain(listing: listing))
-        #expect(chain.rules == ["-s 192.0.2.7/32 -j DROP", "-j RETURN"])
-        #expect(DockerUserChain(listing: "-P FORWARD ACCEPT\n-N DOCKER-USERS\n") == nil)
-        let gateway = try #require(CIDR("172.18.0.0/16").flatMap { GatewayBridge(subnet: $0) })
-        let plan = OverlayPlan(
-            from: KernelView(dockerUser: chain),
-            to: OverlayTables(gateway: gateway)
-        )
-        let rules = plan.steps.flatMap(\.operations).compactMap { operation -> String? in
-            guard case .addDockerRule(let rule, let place) = operation.action else { return nil }
-            return "\(place) \(rule.text)"
-        }
-        #expect(
-            rules == [
-                "2 -i waggle_gwbridge -j DOCKER-ISOLATION-STAGE-2",
-                "3 -i waggle_gwbridge -j DOCKER", "4 -i waggle_gwbridge -j ACCEPT",
-                "5 -o waggle_gwbridge -j ACCEPT",
-            ]
-        )
-    }
 }
 
 @Suite("Overlay: address pools")

@@ -34,15 +34,18 @@ package enum AddressPools {
 
     /// A subnet for the gateway bridge; nil if all are taken.
     ///
-    /// `taken`: the machine's routes, and the pools of the swarm's networks. The candidates are
-    /// those of Docker's own bridges, without the one of `docker0`.
-    package static func gatewaySubnet(besides taken: [CIDR]) -> CIDR? {
+    /// `taken`: the machine's routes, the engine's networks, and the pools of the swarm's networks. The candidates are
+    /// those of Docker's own bridges, without the one of `docker0`; before them comes
+    /// `former`, the subnet that the node had.
+    package static func gatewaySubnet(besides taken: [CIDR], former: CIDR? = nil) -> CIDR? {
         let taken = specific(taken)
         let large = (18...31).map { IPv4Address(172, $0, 0, 0) }
             .compactMap { CIDR(around: .v4($0), prefixBits: 16) }
         let small = stride(from: UInt8(0), through: 240, by: 16)
             .compactMap { CIDR(around: .v4(IPv4Address(192, 168, $0, 0)), prefixBits: 20) }
-        return (large + small).first { candidate in !taken.contains { $0.overlaps(candidate) } }
+        return ([former].compactMap { $0 } + large + small).first { candidate in
+            !taken.contains { $0.overlaps(candidate) }
+        }
     }
 
     /// The routes that are not part of a default route.

@@ -12,7 +12,7 @@ extension KernelView {
             networks[id] = nil
             brokenNamespaces.remove(id)
         case .set(let setting):
-            if place == .node, setting == .forwarding { isForwarding = true }
+            if place == .node { host.apply(setting) }
         case .addBridge(let name, _): change(place) { $0[name] = NetworkDevice(kind: .bridge) }
         case .addLeg(_, _, _, let mtu, let port, let other):
             change(other) { $0[port] = NetworkDevice(kind: .port, mtu: mtu) }
@@ -57,12 +57,13 @@ extension KernelView {
         case .removeRules(let table): rules[table] = nil
         case .loadBalance(let balance), .changeBalance(_, let balance):
             if case .container(let path) = place { balances[path] = balance }
-        case .addDockerRule(let rule, let number):
-            dockerUser?.rules.insert(rule.text, at: number - 1)
-        case .removeDockerRule(let rule):
-            if let place = dockerUser?.rules.firstIndex(of: rule.text) {
-                dockerUser?.rules.remove(at: place)
+        case .addForwardRule(let rule, let number):
+            forwardFilter?.rules[rule.chain]?.insert(rule.text, at: number - 1)
+        case .removeForwardRule(let rule):
+            if let place = forwardFilter?.rules[rule.chain]?.firstIndex(of: rule.text) {
+                forwardFilter?.rules[rule.chain]?.remove(at: place)
             }
+        case .setFirewallZone(let zone): zones?.hasGateway = zone != nil
         }
     }
 

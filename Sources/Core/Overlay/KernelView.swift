@@ -15,10 +15,13 @@ package struct KernelView: Hashable, Sendable {
     package var rules: [NodeRules.Table: ShownRules]
     /// The containers whose packet filter is as this process loaded it.
     package var balances: [NamespacePath: Balance] = [:]
-    /// Docker's chain for rules of the administrator; nil without a dockerd that filters.
-    package var dockerUser: DockerUserChain?
-    /// Whether the node forwards packets between its interfaces.
-    package var isForwarding: Bool
+    /// Nil without iptables.
+    package var forwardFilter: ForwardFilter?
+    /// Why iptables cannot be read, although it is installed.
+    package var forwardFilterProblem: String?
+    /// Nil unless firewalld runs.
+    package var zones: FirewallZones?
+    package var host = HostSettings()
     /// Whether packets within a bridge pass the rules for forwarded ones, as dockerd needs it.
     package var isFilteringBridges = false
 
@@ -27,15 +30,13 @@ package struct KernelView: Hashable, Sendable {
         networks: [OverlayID: [String: NetworkDevice]] = [:],
         brokenNamespaces: Set<OverlayID> = [],
         rules: [NodeRules.Table: ShownRules] = [:],
-        dockerUser: DockerUserChain? = nil,
-        isForwarding: Bool = false
+        forwardFilter: ForwardFilter? = nil
     ) {
         self.node = node
         self.networks = networks
         self.brokenNamespaces = brokenNamespaces
         self.rules = rules
-        self.dockerUser = dockerUser
-        self.isForwarding = isForwarding
+        self.forwardFilter = forwardFilter
     }
 
     /// The node's gateway bridge; nil unless it is complete.
@@ -44,6 +45,16 @@ package struct KernelView: Hashable, Sendable {
             bridge.kind == .bridge, bridge.addresses == [mark.address]
         else { return nil }
         return GatewayBridge(subnet: mark.address.subnet, mtu: mark.mtu)
+    }
+
+    /// Whether rules that the node had in an earlier view are missing or changed.
+    package func hasLostRules(of earlier: KernelView) -> Bool {
+        let count = earlier.forwardFilter?.present.count ?? 0
+        return forwardFilter?.present.count ?? count < count
+            || NodeRules.Table.allCases.contains { table in
+                guard case .loaded? = earlier.rules[table] else { return false }
+                return rules[table] != earlier.rules[table]
+            }
     }
 
     func device(_ name: String, in place: OverlayPlace) -> NetworkDevice? {
@@ -60,11 +71,13 @@ package enum NodeRules: Hashable, Sendable {
     case gateway(GatewayBridge)
     case tunnels(TunnelGuard)
     case ports(PublishedPorts)
+    case forwarding(ForwardingLimit)
 
     package enum Table: CaseIterable, Sendable {
         case gateway
         case tunnels
         case ports
+        case forwarding
     }
 
     package var table: Table {
@@ -72,6 +85,7 @@ package enum NodeRules: Hashable, Sendable {
         case .gateway: .gateway
         case .tunnels: .tunnels
         case .ports: .ports
+        case .forwarding: .forwarding
         }
     }
 }

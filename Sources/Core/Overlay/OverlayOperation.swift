@@ -70,8 +70,10 @@ package enum OverlayAction: Hashable, Sendable {
     case loadBalance(Balance)
     /// Changes elements, or loads all if another program has changed the container's packet filter.
     case changeBalance(BalanceChange, to: Balance)
-    case addDockerRule(DockerUserRule, at: Int)
-    case removeDockerRule(DockerUserRule)
+    case addForwardRule(ForwardRule, at: Int)
+    case removeForwardRule(ForwardRule)
+    /// Puts the gateway bridge into this zone of firewalld; nil takes it out of its zone.
+    case setFirewallZone(String?)
 }
 
 /// The packets that leave by the route for answers.
@@ -133,8 +135,22 @@ package struct KernelSetting: Hashable, Sendable {
     /// The first one lets the node reach published ports on 127.0.0.1; rules keep others from that.
     static let gateway = [
         KernelSetting("ipv4/conf/\(GatewayBridge.name)/route_localnet", "1"),
+        forwarding(of: GatewayBridge.name, .on),
         KernelSetting("ipv6/conf/\(GatewayBridge.name)/disable_ipv6", "1", isOptional: true),
     ]
 
     static let forwarding = KernelSetting("ipv4/ip_forward", "1")
+
+    /// Whether packets that arrive by an interface are forwarded; it may be gone by now.
+    static func forwarding(
+        of interface: String,
+        _ value: HostSettings.Uplink.Forwarding
+    ) -> KernelSetting {
+        KernelSetting("ipv4/conf/\(interface)/forwarding", value.rawValue, isOptional: true)
+    }
+
+    /// Whether this is the setting with a name as `sysctl` takes it, such as `net.ipv4.ip_forward`.
+    func isNamed(_ sysctl: String) -> Bool {
+        sysctl.split { $0 == "." || $0 == "/" } == ["net"] + name.split(separator: "/")
+    }
 }

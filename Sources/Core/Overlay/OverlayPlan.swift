@@ -26,7 +26,7 @@ package struct OverlayPlan: Sendable {
     private static let firstIndex = 1 << 20
 
     package private(set) var steps: [Step] = []
-    /// Containers that the tables do not describe rightly; they get no legs.
+    /// What no operation can mend, such as containers that the tables do not describe rightly.
     package let problems: [OverlayProblem]
 
     private let view: KernelView
@@ -43,9 +43,12 @@ package struct OverlayPlan: Sendable {
         self.view = view
         self.tables = tables
         layout = OverlayLayout(tables, view)
-        problems = layout.problems
+        let unread = tables.gateway == nil ? nil : view.forwardFilterProblem
+        problems =
+            layout.problems + [unread].compactMap { $0 }.map { OverlayProblem(.firewall, $0) }
         removeLeftovers()
         planGateway()
+        planFirewalls()
         let networks = layout.networks.map { ($0, tunnels(of: $0)) }
         planGuard(networks.map(\.1))
         for (network, tunnels) in networks { plan(network, tunnels) }
@@ -131,13 +134,6 @@ package struct OverlayPlan: Sendable {
         // The rules come first, so that nothing passes without them.
         let rules = loading(.gateway(gateway))
         operations += rules
-        if let chain = view.dockerUser, chain.present != chain.wanted {
-            operations += chain.present.map { .node(.removeDockerRule($0)) }
-            for (number, rule) in chain.wanted.enumerated() {
-                operations.append(.node(.addDockerRule(rule, at: chain.freePlace + number)))
-            }
-        }
-        if !view.isForwarding { operations.append(.node(.set(.forwarding))) }
         let building = bridge(
             GatewayBridge.name,
             in: .node,
@@ -150,21 +146,36 @@ package struct OverlayPlan: Sendable {
         if building.isEmpty, !rules.isEmpty {
             operations += KernelSetting.gateway.map { .node(.set($0)) }
         }
+        let limit = view.host.limit(isWanted: tables.limitsForwarding)
+        if let limit { operations += loading(.forwarding(limit)) }
+        operations += view.host.forwardingSettings(isLimited: tables.limitsForwarding)
+            .map { .node(.set($0)) }
+        if limit == nil { operations += removing(.forwarding) }
         add(.gateway, operations)
+        add(.neighbourTable, view.host.neighbourSettings.map { .node(.set($0)) })
     }
 
-    /// Forwarding stays enabled, also if it was not before.
-    ///
-    /// A program that needs it and finds it enabled leaves no sign: a dockerd, a VPN, an
-    /// administrator who made the machine a router meanwhile.
+    /// `ip_forward` and the size of the neighbour table stay: other programs may rely on them by now.
     private mutating func removeGateway() {
-        var operations: [OverlayOperation] = []
+        var operations = view.host.closingSettings.map { OverlayOperation.node(.set($0)) }
         if view.node[GatewayBridge.name] != nil {
             operations.append(.node(.remove(GatewayBridge.name)))
         }
-        operations += (view.dockerUser?.present ?? []).map { .node(.removeDockerRule($0)) }
-        if view.rules[.gateway] != nil { operations.append(.node(.removeRules(.gateway))) }
-        add(.gateway, operations)
+        add(.gateway, operations + removing(.forwarding) + removing(.gateway))
+    }
+
+    /// Lets the packets of the gateway bridge pass the firewalls of other programs.
+    private mutating func planFirewalls() {
+        let hasGateway = tables.gateway != nil
+        guard hasGateway || tables.isComplete else { return }
+        add(.firewall, view.forwardFilter?.actions(hasGateway: hasGateway).map { .node($0) } ?? [])
+        if let zones = view.zones, zones.hasGateway != hasGateway {
+            add(.firewall, [.node(.setFirewallZone(hasGateway ? zones.zone : nil))])
+        }
+    }
+
+    private func removing(_ table: NodeRules.Table) -> [OverlayOperation] {
+        view.rules[table] == nil ? [] : [.node(.removeRules(table))]
     }
 
     private func loading(_ rules: NodeRules) -> [OverlayOperation] {
@@ -200,7 +211,12 @@ package struct OverlayPlan: Sendable {
         let numbers = devices.compactMap { NetworkTunnels.number($0.key) }.sorted()
         if let end = tables.tunnel, !numbers.isEmpty {
             let nodes = Set(devices.flatMap(\.value.rows.nodes.values)).sorted()
-            let rules = TunnelGuard(port: end.port, numbers: numbers, nodes: nodes)
+            let rules = TunnelGuard(
+                address: end.mtu == nil ? nil : end.address,
+                port: end.port,
+                numbers: numbers,
+                nodes: nodes
+            )
             add(.node, loading(.tunnels(rules)))
         } else if tables.isComplete, view.rules[.tunnels] != nil {
             add(.node, [.node(.removeRules(.tunnels))])
@@ -265,7 +281,10 @@ package struct OverlayPlan: Sendable {
         )
         var actions: [OverlayAction] = []
         let settings = container.id == .mesh ? KernelSetting.mesh : KernelSetting.container
-        if !missing.isEmpty { actions += settings.map { .set($0) } }
+        if !missing.isEmpty {
+            actions += settings.filter { !container.sysctls.contains(where: $0.isNamed) }
+                .map { .set($0) }
+        }
         for leg in missing {
             actions.append(
                 .addLeg(

@@ -23,6 +23,8 @@ package struct OverlayTables: Hashable, Sendable {
     package var ports: [NodePort: [IPv4Address]] = [:]
     /// The node's addresses at which published ports answer.
     package var publishedAt: [CIDR] = CIDR("0.0.0.0/0").map { [$0] } ?? []
+    /// Whether a machine that is no router forwards only the packets of containers.
+    package var limitsForwarding = true
     /// Networks; one without a container of this node leaves no trace in the kernel.
     package var networks: [OverlayNetwork]
     package var containers: [AttachedContainer]
@@ -139,6 +141,8 @@ package struct AttachedContainer: Hashable, Sendable {
     package var meshPorts: [NodePort: UInt16] = [:]
     /// The container's ports behind ports of this node alone, by the published ones.
     package var hostPorts: [NodePort: UInt16] = [:]
+    /// The names of sysctls that the container's user has set, which stay as they are.
+    package var sysctls: [String] = []
     /// Whether nothing runs in the container any more.
     package var hasEnded = false
     /// Whether another program connects the container to its networks.
@@ -180,6 +184,9 @@ package enum OverlaySubject: Hashable, Sendable, CustomStringConvertible {
     /// All networks of the node, which could not be looked at.
     case node
     case gateway
+    /// The rules in the chains and zones of the machine's other firewalls.
+    case firewall
+    case neighbourTable
     case network(OverlayID)
     case container(OverlayID)
     /// A published port, which another program of this node may hold.
@@ -187,10 +194,15 @@ package enum OverlaySubject: Hashable, Sendable, CustomStringConvertible {
     /// Devices and namespaces that no table has.
     case leftovers
 
+    /// Whether it belongs to other programs too; tasks run although it has a problem.
+    package var isShared: Bool { self == .firewall || self == .neighbourTable }
+
     package var description: String {
         switch self {
         case .node: "this node's networks"
         case .gateway: "gateway bridge"
+        case .firewall: "the machine's firewall"
+        case .neighbourTable: "size of the neighbour table"
         case .network(let id): "network \(id)"
         case .container(.mesh): "routing mesh"
         case .container(let id): "container \(id)"

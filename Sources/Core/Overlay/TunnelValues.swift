@@ -54,8 +54,11 @@ package struct TunnelRows: Hashable, Sendable {
     package init() {}
 }
 
-/// The frames that the node takes from tunnels: none of hosts that are not in the swarm.
+/// The frames that the node takes from tunnels: none of hosts that are not in the swarm, and none of
+/// containers, which reach other nodes under their node's address.
 package struct TunnelGuard: Hashable, Sendable {
+    /// The only address at which frames arrive; nil if a router translates it.
+    package let address: IPv4Address?
     package let port: UInt16
     /// VXLAN numbers of this node's networks, in ascending order; others are not ours to judge.
     package let numbers: [UInt32]

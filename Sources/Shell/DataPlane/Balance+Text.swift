@@ -92,8 +92,8 @@ extension Balance {
     /// the question came through.
     ///
     /// The hardware address of a node's mesh ends with its IPv4 address. Its last two bytes keep
-    /// apart connections of one client port through several nodes; the last four become the mark of
-    /// the answers, which another table writes into their hardware address.
+    /// apart connections of one client port through several nodes; `keepReplyPath` makes the last
+    /// four the connection's mark, and writes the mark of its answers into their hardware address.
     private static func text(of leg: MeshLeg) -> String {
         let ports = leg.ports.sorted { $0.key < $1.key }
         let open = ports.map { "\($0.key.transport.rawValue) . \($0.key.number)" }
@@ -113,7 +113,6 @@ extension Balance {
             chain enter {
               type filter hook prerouting priority -150;
               iifname "\(leg.interface)" ct state new meta l4proto . th dport != @open drop
-              iifname "\(leg.interface)" ct state new ct mark set @ll,64,32
             }
             chain find {
               type nat hook prerouting priority -100;

@@ -65,15 +65,12 @@ final class ContainerFilters: Sendable {
     func load(_ balance: Balance, in path: NamespacePath) -> String? {
         let program = HelperProgram.nft(balance.text(in: table))
         do {
-            try program.run()
             let socket = try NetlinkSocket()
+            // First, so that no connection gets in without a way back.
             if case .container(let leg?) = balance.role {
-                try socket.writeMarkToDestination(
-                    device: leg.interface,
-                    table: table,
-                    chain: "to_mesh"
-                )
+                try socket.keepReplyPath(device: leg.interface, table: table)
             }
+            try program.run()
             let filter = Filter(
                 socket: socket,
                 namespace: try FileIdentity(path: "/proc/thread-self/ns/net").inode,

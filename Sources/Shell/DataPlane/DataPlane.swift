@@ -3,6 +3,13 @@ import LinuxSystem
 package import Overlay
 import Synchronization
 
+/// How much of the kernel's state a repair reads.
+package enum RepairScope: Sendable {
+    /// The node's own namespace, with its firewall; that takes no longer with many networks.
+    case host
+    case all
+}
+
 /// The networks of a node's containers in the kernel.
 ///
 /// It keeps tables of what should be there and brings the kernel to them after every change.
@@ -20,8 +27,8 @@ package final class DataPlane: Sendable {
         var isBalancing = true
         /// Backends that have died since the last run.
         var dead: [OverlayID: Set<IPv4Address>] = [:]
-        /// Whether to look at the kernel even if everything succeeded before.
-        var isRepairing = false
+        /// What to look at in the kernel even if everything succeeded before.
+        var repair: RepairScope?
         /// Callers whose changes are not in the kernel yet.
         var waiting: [CheckedContinuation<[OverlayProblem], Never>] = []
         var isRunning = false
@@ -41,18 +48,19 @@ package final class DataPlane: Sendable {
 
     /// Makes the gateway bridge, unless it is there, and returns it.
     ///
-    /// For `swarm init` and `join`, and for each start of a member. `pools`: blocks that networks
-    /// of the swarm get their subnets from. The machine's routes are avoided too.
+    /// For each start of a member. `taken`: blocks that the networks of the swarm and of the engine
+    /// have; the machine's routes are avoided too. `former`: the subnet to use if it is free.
     @discardableResult
     package func makeGateway(
-        besides pools: [CIDR] = [],
+        besides taken: [CIDR] = [],
+        former: CIDR? = nil,
         mtu: Int = 1500
     ) async throws(OverlayProblem) -> GatewayBridge {
         let reader = KernelReader(settings: settings)
         let found = await onThread { () throws(OverlayProblem) -> GatewayBridge in
-            if let gateway = try reader.view().gateway { return gateway }
-            let taken = try reader.routes() + pools
-            let subnet = AddressPools.gatewaySubnet(besides: taken)
+            if let gateway = try reader.gateway() { return gateway }
+            let taken = try reader.routes() + taken
+            let subnet = AddressPools.gatewaySubnet(besides: taken, former: former)
             guard let gateway = subnet.flatMap({ GatewayBridge(subnet: $0, mtu: mtu) }) else {
                 let reason = "no private subnet is left: remove a route to 172.16.0.0/12"
                 throw OverlayProblem(.gateway, reason)
@@ -63,6 +71,12 @@ package final class DataPlane: Sendable {
         let problems = await change { $0.gateway = gateway }
         try Self.check(problems, [.gateway])
         return gateway
+    }
+
+    /// Whether the kernel has the gateway bridge, which lasts until the machine restarts.
+    package func hasGateway() async throws(OverlayProblem) -> Bool {
+        let reader = KernelReader(settings: settings)
+        return try await onThread { () throws(OverlayProblem) in try reader.gateway() != nil }.get()
     }
 
     /// Removes all networks, legs and rules, and the gateway bridge, for `swarm leave`.
@@ -114,7 +128,7 @@ package final class DataPlane: Sendable {
     ) async throws(OverlayProblem) {
         // A container that starts again may have a new namespace under the old path.
         if tables.containers.contains(where: { $0.id == container.id }) {
-            state.withLock { $0.isRepairing = true }
+            state.withLock { $0.repair = .all }
         }
         let problems = await change { tables in
             tables.networks.removeAll { old in networks.contains { $0.id == old.id } }
@@ -177,9 +191,35 @@ package final class DataPlane: Sendable {
     /// Looks for changes by other programs and undoes them.
     ///
     /// Needed after a start of dockerd, which may block forwarded packets.
-    package func repair() async -> [OverlayProblem] {
-        state.withLock { $0.isRepairing = true }
-        return await change { _ in }
+    package func repair(_ scope: RepairScope = .all) async -> [OverlayProblem] {
+        await submit { state in
+            if state.repair != .all { state.repair = scope }
+            state.isBalancing = false
+        }
+    }
+
+    /// An element whenever `repair(.host)` may find something; ends if the kernel stops telling.
+    package func hostChanges() throws(OverlayProblem) -> AsyncStream<Void> {
+        do throws(SystemError) {
+            return try HostWatch.changes(in: settings.nodeNamespace)
+        } catch {
+            throw OverlayProblem(.firewall, error.description)
+        }
+    }
+
+    /// Why no container can be connected, by the last attempt; nil if one can.
+    package var problem: OverlayProblem? { problems { [.node, .gateway].contains($0) }.first }
+
+    /// What else failed in the last attempt and concerns all containers.
+    package var warnings: [OverlayProblem] {
+        problems { $0.isShared || $0 == .container(.mesh) }
+    }
+
+    /// How often the node's rules were restored after another program removed or changed them.
+    package var restorations: Int { state.withLock { $0.memory.restorations } }
+
+    private func problems(about isWanted: (OverlaySubject) -> Bool) -> [OverlayProblem] {
+        state.withLock { $0.memory.problems }.filter { isWanted($0.subject) }
     }
 
     /// What the kernel has of a network; nil if no container of this node is on it.
@@ -256,14 +296,14 @@ package final class DataPlane: Sendable {
             defer {
                 state.waiting = []
                 state.isChanged = false
-                state.isRepairing = false
+                state.repair = nil
                 state.isBalancing = true
                 state.dead = [:]
             }
             return state
         }
         var memory = job.memory
-        if job.isRepairing { memory.view = nil }
+        memory.outdated = job.repair
         let reconciler = Reconciler(settings: settings)
         let problems =
             reconciler.run(job.tables, &memory, isBalancing: job.isBalancing)

@@ -1,4 +1,5 @@
 import LinuxSystem
+import Overlay
 
 /// A helper program with its arguments and input.
 struct HelperProgram: Sendable {
@@ -23,6 +24,12 @@ struct HelperProgram: Sendable {
         // Another program may hold the lock of the rules for a moment.
         let words = ["-w", "5"] + arguments.split(separator: " ").map { String($0) }
         return HelperProgram(name: "iptables", arguments: words)
+    }
+
+    /// Puts the gateway bridge into a zone of firewalld until that restarts; nil takes it out.
+    static func firewallZone(_ zone: String?) -> HelperProgram {
+        let words = zone.map { ["--zone=\($0)", "--add-interface"] } ?? ["--remove-interface"]
+        return HelperProgram(name: "firewall-cmd", arguments: words + [GatewayBridge.name])
     }
 
     /// Debian's packages of the programs that have to be there.
@@ -52,7 +59,8 @@ struct HelperProgram: Sendable {
             if inputs.indices.contains(number - 1) { command = "\(name) \(inputs[number - 1])" }
             lines.removeLast()
         }
-        let reason = lines.first ?? "it ended with status \(failure.status)"
+        // iptables begins with a warning if the machine has rules of both of its kinds.
+        let reason = lines.first { !$0.hasPrefix("# ") } ?? "it ended with status \(failure.status)"
         if reason.hasPrefix("posix_spawnp"), let package = Self.packages[name] {
             return "\(name): \(reason); install \(package)"
         }

@@ -19,36 +19,34 @@ struct KernelReader: Sendable {
         }
     }
 
-    /// `listings`: how `nft` prints rules that are known.
-    func view(_ listings: [NodeRules: String] = [:]) throws(OverlayProblem) -> KernelView {
+    /// Reads devices, rules and settings.
+    ///
+    /// `listings`: how `nft` prints rules that are known. `known`: a view whose networks are taken
+    /// as they are, so that only the node's own namespace is read.
+    func view(
+        _ listings: [NodeRules: String] = [:],
+        networksOf known: KernelView? = nil
+    ) throws(OverlayProblem) -> KernelView {
         var view = KernelView()
-        // The folder appears with the first name.
-        let names = try? FileManager.default.contentsOfDirectory(atPath: DataPlaneSettings.folder)
-        for id in (names ?? []).compactMap({ settings.network(named: $0) }) {
-            do throws(Fault) {
-                view.networks[id] = try devices(in: .network(id))
-            } catch .namespace(let error) where error.isInvalid {
-                view.brokenNamespaces.insert(id)
-            } catch {
-                throw OverlayProblem(.node, error.description)
-            }
-        }
         do throws(Fault) {
-            view.node = try devices(in: .node).filter { $0.key.hasPrefix("waggle") }
-            view.isForwarding = try inside(.node) {
-                (try? TextFile.read(path: "/proc/sys/net/ipv4/ip_forward", bytesMax: 16)) == "1\n"
-            }
+            if let known { view.networks = known.networks } else { try readNetworks(into: &view) }
+            let interfaces = try interfaces(in: .node)
+            view.node = interfaces.devices.filter { $0.key.hasPrefix("waggle") }
+            view.host = try inside(.node) { HostSettings(reading: interfaces) }
             view.isFilteringBridges = try inside(.node) {
-                let path = "/proc/sys/net/bridge/bridge-nf-call-iptables"
-                return (try? TextFile.read(path: path, bytesMax: 16)) == "1\n"
+                KernelSetting.read("bridge/bridge-nf-call-iptables") == "1"
             }
-            // Without the program, no dockerd filters by it.
-            view.dockerUser = try inside(.node) { try? HelperProgram.iptables("-S").run() }
-                .flatMap { DockerUserChain(listing: $0) }
+            try readForwardFilter(into: &view)
         } catch {
             throw OverlayProblem(.node, error.description)
         }
-        for table in NodeRules.Table.allCases {
+        // If `nft` fails, loading the rules will say why.
+        let tables = nft("list tables")?.split(separator: "\n") ?? []
+        if tables.contains("table inet firewalld") {
+            view.zones = nft("-t list table inet firewalld").map { FirewallZones(listing: $0) }
+        }
+        for table in NodeRules.Table.allCases
+        where tables.contains("table \(settings.name(of: table))") {
             guard let listing = listing(of: table) else { continue }
             let known = listings.first { $0.key.table == table && $0.value == listing }
             view.rules[table] = known.map { .loaded($0.key) } ?? .other
@@ -56,11 +54,48 @@ struct KernelReader: Sendable {
         return view
     }
 
+    /// The node's gateway bridge; nil unless it is complete.
+    func gateway() throws(OverlayProblem) -> GatewayBridge? {
+        do throws(Fault) {
+            return KernelView(node: try devices(in: .node)).gateway
+        } catch {
+            throw OverlayProblem(.node, error.description)
+        }
+    }
+
+    private func readNetworks(into view: inout KernelView) throws(Fault) {
+        // The folder appears with the first name.
+        let names = try? FileManager.default.contentsOfDirectory(atPath: DataPlaneSettings.folder)
+        for id in (names ?? []).compactMap({ settings.network(named: $0) }) {
+            do throws(Fault) {
+                view.networks[id] = try devices(in: .network(id))
+            } catch {
+                guard case .namespace(let cause) = error, cause.isInvalid else { throw error }
+                view.brokenNamespaces.insert(id)
+            }
+        }
+    }
+
+    private func readForwardFilter(into view: inout KernelView) throws(Fault) {
+        let program = HelperProgram.iptables("-S")
+        switch try run(program, in: .node) {
+        case .success(let listing): view.forwardFilter = ForwardFilter(listing: listing)
+        // Without the program, no other one filters by it.
+        case .failure(let failure) where failure.isMissing: break
+        case .failure(let failure):
+            view.forwardFilterProblem =
+                program.complaint(failure) + "; iptables-legacy needs CAP_NET_RAW"
+        }
+    }
+
+    private func nft(_ arguments: String) -> String? {
+        let words = arguments.split(separator: " ").map { String($0) }
+        return try? output(HelperProgram(name: "nft", arguments: words), in: .node)
+    }
+
     /// How `nft` prints a table; nil if it is not there.
     func listing(of table: NodeRules.Table) -> String? {
-        let words = "-s list table \(settings.name(of: table))".split(separator: " ")
-        let program = HelperProgram(name: "nft", arguments: words.map { String($0) })
-        return try? inside(.node) { try? program.run() }
+        nft("-s list table \(settings.name(of: table))")
     }
 
     /// How many packets the first counter of a chain has seen; 0 if there is none.
@@ -94,12 +129,17 @@ struct KernelReader: Sendable {
         }
     }
 
-    private func devices(in place: OverlayPlace) throws(Fault) -> [String: NetworkDevice] {
+    private func interfaces(in place: OverlayPlace) throws(Fault) -> [ShownInterface] {
         let words = ["-json", "-details", "address", "show"]
         let text = try output(HelperProgram(name: "ip", arguments: words), in: place)
-        guard var devices = ShownInterface.devices(in: text) else {
+        guard let interfaces = ShownInterface.all(in: text) else {
             throw .program("ip address show: it printed no list of interfaces")
         }
+        return interfaces
+    }
+
+    private func devices(in place: OverlayPlace) throws(Fault) -> [String: NetworkDevice] {
+        var devices = try interfaces(in: place).devices
         if place == .node || !devices.values.contains(where: { $0.kind == .tunnel }) {
             return devices
         }
@@ -120,14 +160,20 @@ struct KernelReader: Sendable {
         _ program: HelperProgram,
         in place: OverlayPlace
     ) throws(Fault) -> String {
-        let result = try inside(place) { () -> Result<String, Program.Failure> in
+        switch try run(program, in: place) {
+        case .success(let text): return text
+        case .failure(let failure): throw .program(program.complaint(failure))
+        }
+    }
+
+    private func run(
+        _ program: HelperProgram,
+        in place: OverlayPlace
+    ) throws(Fault) -> Result<String, Program.Failure> {
+        try inside(place) {
             do throws(Program.Failure) { return .success(try program.run()) } catch {
                 return .failure(error)
             }
-        }
-        switch result {
-        case .success(let text): return text
-        case .failure(let failure): throw .program(program.complaint(failure))
         }
     }
 
@@ -153,7 +199,7 @@ extension KernelReader {
         }
         var drops = OverlayReport.Drops()
         drops.strangers = packets(
-            in: "incoming",
+            in: "strangers",
             of: settings.name(of: .tunnels),
             settings.nodeNamespace
         )

@@ -99,10 +99,11 @@ package struct OperationRunner: Sendable {
             )
         case .loadRules(let rules): .program(.nft(settings.text(of: rules)))
         case .removeRules(let table): .program(.nft(settings.removal(of: table)))
-        case .addDockerRule(let rule, let number):
-            .program(.iptables("-I \(DockerUserChain.name) \(number) \(rule.text)"))
-        case .removeDockerRule(let rule):
-            .program(.iptables("-D \(DockerUserChain.name) \(rule.text)"))
+        case .addForwardRule(let rule, let number):
+            .program(.iptables("-I \(rule.chain.rawValue) \(number) \(rule.text)"))
+        case .removeForwardRule(let rule):
+            .program(.iptables("-D \(rule.chain.rawValue) \(rule.text)"))
+        case .setFirewallZone(let zone): .program(.firewallZone(zone))
         case .loadBalance(let balance):
             if case .container(let path) = place { .balance(balance, filters, path) } else { nil }
         case .addBridge, .addLeg, .addTunnel, .setNode, .setNeighbour, .addAddress, .raise,

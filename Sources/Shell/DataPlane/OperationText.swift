@@ -28,7 +28,8 @@ extension OverlayAction {
         case .stopLearning(let port): "link set dev \(port) type bridge_slave learning off"
         case .finish(let name, let mark): "link set dev \(name) alias \"\(mark)\" up"
         case .addNamespace, .removeNamespace, .set, .addAnswerRule, .remove, .loadRules,
-            .removeRules, .loadBalance, .changeBalance, .addDockerRule, .removeDockerRule,
+            .removeRules, .loadBalance, .changeBalance, .addForwardRule, .removeForwardRule,
+            .setFirewallZone,
             .setNode, .setNeighbour:
             nil
         }
@@ -69,6 +70,7 @@ extension DataPlaneSettings {
         case .gateway: "ip waggle"
         case .tunnels: "ip waggle_tunnels_\(scope)"
         case .ports: "ip waggle_ports_\(scope)"
+        case .forwarding: "ip waggle_forwarding"
         }
     }
 
@@ -84,6 +86,7 @@ extension DataPlaneSettings {
             case .gateway(let gateway): Self.chains(gateway)
             case .tunnels(let tunnels): Self.chains(tunnels)
             case .ports(let ports): Self.chains(ports)
+            case .forwarding(let limit): Self.chains(limit)
             }
         return "\(removal(of: rules.table))table \(name(of: rules.table)) {\n\(chains)\n}\n"
     }
@@ -92,6 +95,7 @@ extension DataPlaneSettings {
     /// published ports of containers.
     ///
     /// They reach no service on the node's loopback addresses: published ports are routed there.
+    /// podman, unlike dockerd, has no chain that keeps them from the containers on its bridges.
     private static func chains(_ gateway: GatewayBridge) -> String {
         """
           chain outgoing {
@@ -107,21 +111,63 @@ extension DataPlaneSettings {
             oifname "\(GatewayBridge.name)" ct state established,related accept
             oifname "\(GatewayBridge.name)" ct status dnat accept
             oifname "\(GatewayBridge.name)" drop
+            iifname "\(GatewayBridge.name)" ct state new jump leaving
+          }
+          chain leaving {
+            ct status dnat accept
+            oifname "podman*" drop
+            oifname "cni-podman*" drop
+          }
+        """
+    }
+
+    /// Keeps a machine that forwards for containers from being a router for its neighbours.
+    ///
+    /// Replies and translated connections pass, so an engine that starts while this daemon is
+    /// stopped works too.
+    private static func chains(_ limit: ForwardingLimit) -> String {
+        """
+          chain strangers {
+            type filter hook forward priority 0;
+            ct state established,related accept
+            ct status dnat accept
+            \(limit.bridges.map { "iif \($0) oif \($0) accept" }.joined(separator: "\n"))
+            iif { \(limit.interfaces.map { "\($0)" }.joined(separator: ", ")) } drop
           }
         """
     }
 
     /// Drops frames for our networks that come from other hosts than the swarm's nodes.
     ///
-    /// The number of a frame's network is the fifth to seventh byte after the UDP header.
+    /// A container's packet would reach another node with this node's address, so it is dropped
+    /// here, also if it comes from a bridge with a node's address as its source. The number of a
+    /// frame's network is the fifth to seventh byte after the UDP header.
     private static func chains(_ tunnels: TunnelGuard) -> String {
         let numbers = tunnels.numbers.map { "\($0)" }.joined(separator: ", ")
         let nodes = tunnels.nodes.map { "\($0)" }.joined(separator: ", ")
-        let others = nodes.isEmpty ? "" : "ip saddr != { \(nodes) } "
         return """
+              set nodes {
+                type ipv4_addr
+                \(nodes.isEmpty ? "" : "elements = { \(nodes) }")
+              }
+              chain strangers {
+                counter drop
+              }
+              chain senders {
+                ip daddr @nodes ip saddr != @nodes goto strangers
+                meta iifkind "bridge" ip saddr @nodes fib saddr . iif oif missing goto strangers
+              }
+              chain arriving {
+                type filter hook prerouting priority -300;
+                udp dport \(tunnels.port) goto senders
+              }
+              chain frames {
+                ip saddr != @nodes goto strangers
+                \(tunnels.address.map { "ip daddr != \($0) goto strangers" } ?? "")
+              }
               chain incoming {
                 type filter hook input priority -300;
-                udp dport \(tunnels.port) @th,96,24 { \(numbers) } \(others)counter drop
+                udp dport \(tunnels.port) @th,96,24 { \(numbers) } goto frames
               }
             """
     }

@@ -6,8 +6,10 @@ import Overlay
 struct Reconciler: Sendable {
     /// What is known of the kernel from the last run.
     struct Memory: Sendable {
-        /// Nil after a failure, or to look for changes that others made.
+        /// Nil after a failure.
         var view: KernelView?
+        /// What to read again before the next plan, since another program may have changed it.
+        var outdated: RepairScope?
         /// The rules that this process loaded, as `nft` prints them.
         ///
         /// Versions of `nft` print rules differently, so only its own output can be compared.
@@ -16,6 +18,10 @@ struct Reconciler: Sendable {
         let ports = HeldPorts()
         /// What could not be done in the last run.
         var problems: [OverlayProblem] = []
+        /// How often rules that another program had removed or changed were loaded again.
+        var restorations = 0
+        /// Whether such rules were found and are not back yet.
+        var hasLostRules = false
 
         init(_ settings: DataPlaneSettings) { filters = ContainerFilters(settings) }
     }
@@ -59,15 +65,23 @@ struct Reconciler: Sendable {
         var problems: [OverlayProblem] = []
         for _ in 0..<OverlayPlan.attemptsMax {
             do throws(OverlayProblem) {
-                let view = try look(memory)
+                let view = try look(&memory)
+                let isPartial = settings.isForeign || isBalancing && memory.view != nil
                 let plan =
-                    settings.isForeign || isBalancing && memory.view != nil
+                    isPartial
                     ? OverlayPlan(balancing: tables, from: view)
                     : OverlayPlan(from: view, to: tables)
                 problems = carryOut(plan, from: view, &memory)
-                if problems.isEmpty {
-                    memory.problems = []
-                    return refused + plan.problems
+                if problems.isEmpty, memory.hasLostRules {
+                    memory.restorations += 1
+                    memory.hasLostRules = false
+                }
+                // These may last, and must not make every change read the whole kernel again.
+                if problems.allSatisfy(\.subject.isShared) {
+                    problems +=
+                        isPartial ? memory.problems.filter(\.subject.isShared) : plan.problems
+                    memory.problems = problems
+                    return refused + problems
                 }
                 problems += plan.problems
             } catch {
@@ -157,14 +171,18 @@ struct Reconciler: Sendable {
         throw OverlayProblem(.container(container.id), reason)
     }
 
-    private func look(_ memory: Memory) throws(OverlayProblem) -> KernelView {
-        if var view = memory.view {
+    private func look(_ memory: inout Memory) throws(OverlayProblem) -> KernelView {
+        let outdated = memory.outdated.take()
+        if var view = memory.view, outdated == nil {
             view.balances = memory.filters.balances(isLooking: false)
             return view
         }
-        var view =
-            settings.isForeign
-            ? KernelView() : try KernelReader(settings: settings).view(memory.listings)
+        var view = KernelView()
+        if !settings.isForeign {
+            let known = outdated == .host ? memory.view : nil
+            view = try KernelReader(settings: settings).view(memory.listings, networksOf: known)
+        }
+        if let earlier = memory.view, view.hasLostRules(of: earlier) { memory.hasLostRules = true }
         view.balances = memory.filters.balances(isLooking: true)
         return view
     }

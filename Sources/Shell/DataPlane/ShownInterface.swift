@@ -19,6 +19,7 @@ struct ShownInterface: Decodable {
         let prefixlen: Int?
     }
 
+    let ifindex: Int?
     let ifname: String
     let flags: [String]?
     let mtu: Int?
@@ -28,14 +29,11 @@ struct ShownInterface: Decodable {
     let addr_info: [Address]?
 
     /// Nil for text of another shape.
-    static func devices(in text: String) -> [String: NetworkDevice]? {
-        let all = try? JSONDecoder().decode([ShownInterface].self, from: Data(text.utf8))
-        return all.map { all in
-            Dictionary(all.map { ($0.ifname, $0.device) }, uniquingKeysWith: { first, _ in first })
-        }
+    static func all(in text: String) -> [ShownInterface]? {
+        try? JSONDecoder().decode([ShownInterface].self, from: Data(text.utf8))
     }
 
-    private var device: NetworkDevice {
+    var device: NetworkDevice {
         let kind: NetworkDevice.Kind =
             switch linkinfo?.info_kind {
             case "bridge": .bridge
@@ -58,6 +56,13 @@ struct ShownInterface: Decodable {
             isIsolated: linkinfo?.info_slave_data?.isolated ?? false,
             isUp: flags?.contains("UP") ?? false
         )
+    }
+}
+
+extension [ShownInterface] {
+    /// The devices by name.
+    var devices: [String: NetworkDevice] {
+        Dictionary(map { ($0.ifname, $0.device) }) { first, _ in first }
     }
 }
 

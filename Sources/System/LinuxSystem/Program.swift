@@ -16,6 +16,11 @@ package enum Program {
             self.status = status
             self.message = message
         }
+
+        /// Whether the program is not installed.
+        package var isMissing: Bool {
+            message == SystemError("posix_spawnp", code: ENOENT).description
+        }
     }
 
     private static let messageBytesMax = 2000
@@ -70,7 +75,11 @@ package enum Program {
         while unsafe waitpid(child, &status, 0) < 0, errno == EINTR {}
         let exit = status & 0x7f == 0 ? (status >> 8) & 0xff : -1
         if exit == 0, complaint == nil { return String(decoding: texts[0], as: UTF8.self) }
-        let message = String(decoding: texts[1].prefix(messageBytesMax), as: UTF8.self)
+        var message = String(decoding: texts[1].prefix(messageBytesMax), as: UTF8.self)
+        if exit < 0 {
+            message =
+                "it was killed by signal \(status & 0x7f)" + (message.isEmpty ? "" : "\n" + message)
+        }
         throw Failure(
             program: program,
             status: complaint == nil ? exit : -1,

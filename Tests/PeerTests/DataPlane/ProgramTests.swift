@@ -48,7 +48,9 @@ struct ProgramTests {
         #expect(plain == .failure(Self.failure(3, "why\n")))
         let long = await Self.run("head -c 300000 /dev/zero | tr '\\0' x >&2; exit 1")
         #expect(long == .failure(Self.failure(1, String(repeating: "x", count: 2000))))
-        #expect(await Self.run("kill -9 $$") == .failure(Self.failure(-1, "")))
+        #expect(
+            await Self.run("kill -9 $$") == .failure(Self.failure(-1, "it was killed by signal 9"))
+        )
     }
 
     @Test("a program that prints too much or does not end is killed")
