@@ -32,6 +32,23 @@ struct ContainerFileTests {
         spec.configs = [ConfigReference(id: "page1", name: "page", file: "/www/page")]
     }
 
+    @Test("podman gets a file whose path has a colon as a mount, and the others with a label")
+    func colon() async throws {
+        try await withAgent({ $0.podman = "4.3.1" }) { _, engine, managers in
+            let task = SwarmTask.web { spec in
+                spec.secrets = ["a:b", "c"].map {
+                    SecretReference(id: "key1", name: "key", file: $0)
+                }
+            }
+            managers.send(try Self.files())
+            managers.add([task])
+            try await managers.wait(task.id, .running)
+            let host = engine.with { $0.find("web.1.task1")?.body["HostConfig"] }
+            #expect(host?["Mounts"]?.arrayValue?.map { $0["Target"] } == ["/run/secrets/a:b"])
+            #expect(host?["Binds"]?.arrayValue?.first == "/files/hidden:/run/secrets/c:ro,z")
+        }
+    }
+
     @Test("a task waits for its managers, then mounts its files read-only")
     func life() async throws {
         try await withAgent { _, engine, managers in

@@ -37,7 +37,9 @@ package final class Agent: Sendable {
 
     /// Between attempts to reach the engine.
     private static let retryMilliseconds = 250
-    private static let retryMillisecondsMax = 5_000
+    private static let retryMillisecondsMax = 1_000
+    /// Between two questions for the engine's plugins and labels.
+    private static let describePeriod = Duration.seconds(15)
     /// Between two looks at whether all containers are gone.
     private static let leaveMilliseconds = 20
 
@@ -177,10 +179,21 @@ package final class Agent: Sendable {
         }
         connected()
         inbox.yield(.connected(engine))
+        let describing = Task { await describe(by: engine) }
+        defer { describing.cancel() }
         while let event = try await events.next() {
             if let input = try await input(event, engine) { inbox.yield(.input(input)) }
         }
         lose("the container engine has ended its events")
+    }
+
+    private func describe(by engine: EngineClient) async {
+        // The sleep only throws when the task is cancelled.
+        while (try? await Task.sleep(for: Self.describePeriod)) != nil {
+            // The end of the events tells when the engine is away.
+            guard let description = try? await engine.currentDescription(node) else { continue }
+            shared.withLock { $0.status.description = description }
+        }
     }
 
     private func input(

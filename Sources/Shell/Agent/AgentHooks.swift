@@ -5,6 +5,13 @@ package import SwarmCore
 /// Every function may be called again for a task for which it succeeded, also by the next run of the
 /// daemon, and must then complete or leave what is there. An error is retried.
 package struct AgentHooks: Sendable {
+    /// The node cannot do this for any task now; the task waits and shows the reason.
+    package struct NotReady: Error, CustomStringConvertible {
+        package let description: String
+
+        package init(_ description: String) { self.description = description }
+    }
+
     /// Whether the task uses the machine's own network, and not a namespace.
     package var isOnHost: @Sendable (SwarmTask) -> Bool
     /// Connects the namespace of a process to the task's networks and the gateway.
@@ -15,7 +22,8 @@ package struct AgentHooks: Sendable {
     package var serve: @Sendable (SwarmTask, _ pid: Int32) async throws -> Void
     /// Writes the task's secrets, configs and the given files to where the engine finds them, and
     /// returns their mounts.
-    package var place: @Sendable (SwarmTask, AgentNode, [ContainerFile]) async throws -> [Mount]
+    package var place:
+        @Sendable (SwarmTask, AgentNode, [ContainerFile], OwnerMap) async throws -> [Mount]
     /// Removes the task's secrets and configs after its container was removed.
     package var clear: @Sendable (TaskID) async throws -> Void
     /// Gives the task's names to its networks; the task runs and is healthy.
@@ -28,13 +36,17 @@ package struct AgentHooks: Sendable {
     ///
     /// It returns once the log holds them, whether managers took or refused each of them.
     package var report: @Sendable ([TaskStatusReport]) async throws -> Void
+    /// Tells the operator of something that does not make a task fail.
+    package var warn: @Sendable (String) -> Void = { _ in }
 
     package init(
         isOnHost: @escaping @Sendable (SwarmTask) -> Bool = { _ in false },
         wire: @escaping @Sendable (SwarmTask, _ pid: Int32) async throws -> [PortConfig],
         serve: @escaping @Sendable (SwarmTask, _ pid: Int32) async throws -> Void,
-        place: @escaping @Sendable (SwarmTask, AgentNode, [ContainerFile]) async throws -> [Mount] =
-            { _, _, _ in [] },
+        place:
+            @escaping @Sendable (SwarmTask, AgentNode, [ContainerFile], OwnerMap) async throws ->
+            [Mount] =
+            { _, _, _, _ in [] },
         clear: @escaping @Sendable (TaskID) async throws -> Void = { _ in },
         announce: @escaping @Sendable (SwarmTask) async throws -> Void,
         drain: @escaping @Sendable (TaskID) async throws -> Void,

@@ -56,6 +56,8 @@ struct ContainerBody {
             for key in ["Dns", "DnsSearch", "DnsOptions"] { host[key] = nil }
         }
         return [
+            // On the host's network it holds nothing that a stopping task needs.
+            "StopSignal": isOnHost ? "SIGKILL" : "SIGTERM",
             "Image": .string(PauseImage.name),
             "Entrypoint": [.string(PauseImage.path)],
             "Hostname": .string(isOnHost && spec.hostname.isEmpty ? "" : String(hostname)),
@@ -70,7 +72,7 @@ struct ContainerBody {
 
     /// From `ADDRESS NAME…`, as in `/etc/hosts`, to the engine's `NAME:ADDRESS`.
     private static func extraHosts(_ line: String) -> [String] {
-        let words = line.split(separator: " ")
+        let words = line.split(whereSeparator: \.isWhitespace)
         return words.dropFirst().map { "\($0):\(words[0])" }
     }
 
@@ -95,6 +97,19 @@ struct ContainerBody {
         if !spec.stopSignal.isEmpty { body["StopSignal"] = .string(spec.stopSignal) }
         if let check = spec.healthCheck { body["Healthcheck"] = Self.health(check) }
         body["HostConfig"] = try host(network, files)
+        return body
+    }
+
+    /// The same with files that SELinux lets the container read.
+    ///
+    /// Only `Binds` can ask for that, and a path with a colon cannot be written there.
+    func taskContainer(in network: String, relabelling files: [Mount]) throws(Refusal) -> JSONValue
+    {
+        func hasColon(_ file: Mount) -> Bool { file.target.contains(":") }
+        var body = try taskContainer(in: network, files.filter(hasColon))
+        body["HostConfig"]?["Binds"] = .strings(
+            files.filter { !hasColon($0) }.map { "\($0.source):\($0.target):ro,z" }
+        )
         return body
     }
 
@@ -236,6 +251,7 @@ struct ContainerBody {
             body["TmpfsOptions"] = [
                 "SizeBytes": .integer(options.bytes), "Mode": .integer(options.mode),
             ]
+            body["TmpfsOptions"]?["Options"] = try? JSONValue(parsing: options.options)
         }
         return body
     }

@@ -18,15 +18,55 @@ extension EngineClient {
             let info = try await engine.get("/info")
             let swarm = info["Swarm"]?["LocalNodeState"]?.stringValue ?? ""
             if swarm != "inactive", !swarm.isEmpty { throw EngineProblem.inSwarm(state: swarm) }
-            engine.description = description(info, node)
-            if engine.isPodman {
-                engine.description.engine?.plugins.append(plugin("Log", Podman.logDriver))
-            }
+            let options = info["SecurityOptions"]?.arrayValue ?? []
+            engine.hasSELinux = options.contains("name=selinux")
+            engine.remapsUsers = options.contains("name=userns")
+            engine.description = try await engine.description(info, node)
             return engine
         } catch let problem as EngineProblem {
             throw problem
         } catch {
             throw .unreachable(error as? EngineFault ?? .unreadable("\(error)"))
+        }
+    }
+
+    /// Asks again what the node has: plugins are installed, and labels reloaded, while it runs.
+    func currentDescription(_ node: AgentNode) async throws(EngineFault) -> NodeDescription {
+        try await description(try await get("/info"), node)
+    }
+
+    private func description(
+        _ info: JSONValue,
+        _ node: AgentNode
+    ) async throws(EngineFault) -> NodeDescription {
+        var description = Self.description(info, node)
+        let more = isPodman ? [Self.plugin("Log", Podman.logDriver)] : try await managedPlugins()
+        for plugin in more where description.engine?.plugins.contains(plugin) == false {
+            description.engine?.plugins.append(plugin)
+        }
+        return description
+    }
+
+    /// The enabled log and volume drivers of `docker plugin`, which `/info` leaves out.
+    private func managedPlugins() async throws(EngineFault) -> [NodeDescription.Plugin] {
+        let all: [JSONValue]
+        do {
+            all = try await get("/plugins").arrayValue ?? []
+        } catch {
+            // An engine without plugins, or a proxy that hides them.
+            if error.status == nil { throw error }
+            return []
+        }
+        let kinds = [("Log", "docker.logdriver/"), ("Volume", "docker.volumedriver/")]
+        return all.flatMap { plugin -> [NodeDescription.Plugin] in
+            guard plugin["Enabled"] == true, let name = plugin["Name"]?.stringValue else {
+                return []
+            }
+            let types = plugin["Config"]?["Interface"]?["Types"]?.arrayValue ?? []
+            return kinds.filter { kind in
+                types.contains { $0.stringValue?.hasPrefix(kind.1) == true }
+            }
+            .map { Self.plugin($0.0, name) }
         }
     }
 

@@ -24,7 +24,7 @@ package enum EngineFault: Error, Hashable, Sendable, CustomStringConvertible {
 /// Requests of the Docker Engine API, at the engine's newest version that this client knows.
 package struct EngineClient: Sendable {
     /// The newest API version whose answers this client has been tried with.
-    static let newest = APIVersion(1, 50)
+    static let newest = APIVersion(1, 51)
     private static let timeoutMilliseconds: Int64 = 120_000
     /// A container's inspection has some 10 KB; a list of 10,000 containers some 20 MB.
     private static let json = JSONLimits(bytesMax: 64 << 20)
@@ -35,6 +35,9 @@ package struct EngineClient: Sendable {
     package internal(set) var description = NodeDescription()
     /// Whether `Podman` tells what this engine does differently.
     package internal(set) var isPodman = false
+    /// Whether the engine runs with `--selinux-enabled`, and with `--userns-remap`.
+    var hasSELinux = false
+    var remapsUsers = false
 
     package func get(_ path: String) async throws(EngineFault) -> JSONValue {
         try await send("GET", path: prefix + path)

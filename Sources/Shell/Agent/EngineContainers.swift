@@ -56,7 +56,10 @@ extension EngineClient {
             guard let id = container["Id"]?.stringValue, let labels = container["Labels"] else {
                 throw .unreadable("a listed container without Id or Labels")
             }
-            if let container = Self.listed(id, labels) { found.append(container) }
+            let names = container["Names"]?.arrayValue?.compactMap(\.stringValue) ?? []
+            if let listed = Self.listed(id, labels), names.contains(where: listed.isNamed) {
+                found.append(listed)
+            }
         }
         return found
     }
@@ -149,6 +152,19 @@ extension EngineClient {
         try await Self.finish(call)
     }
 
+    /// Creates a network container, again with its image if that was pruned.
+    package func withPauseImage<Value>(
+        _ create: () async throws(EngineFault) -> Value
+    ) async throws(EngineFault) -> Value {
+        do {
+            return try await create()
+        } catch {
+            guard error.status == 404 else { throw error }
+        }
+        try await importPauseImage()
+        return try await create()
+    }
+
     /// Imports the image of network containers, unless it is there.
     func importPauseImage() async throws(EngineFault) {
         if try await hasImage(PauseImage.name) { return }
@@ -166,7 +182,7 @@ extension EngineClient {
     private static func finish(_ call: HTTPCall) async throws(EngineFault) {
         var lines = JSONLines(call)
         while let line = try await lines.next() {
-            if let message = line["error"]?.stringValue {
+            if let message = (line["errorDetail"]?["message"] ?? line["error"])?.stringValue {
                 throw .refused(status: 500, message: message)
             }
         }
@@ -188,5 +204,14 @@ extension EngineClient {
         image.split(separator: "/", omittingEmptySubsequences: false)
             .map { escape(String($0)).replacing("%3A", with: ":").replacing("%40", with: "@") }
             .joined(separator: "/")
+    }
+}
+
+extension Work.ListedContainer {
+    /// Whether the name is one that this node gives to the task's containers.
+    ///
+    /// Labels alone prove nothing: `docker commit` copies them to an image and its containers.
+    func isNamed(_ name: String) -> Bool {
+        name.hasSuffix(role == .network ? Work.networkContainerName(of: task) : ".\(task)")
     }
 }

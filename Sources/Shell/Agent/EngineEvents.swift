@@ -39,7 +39,8 @@ struct EngineEvents {
                 let container = EngineClient.listed(id, attributes)
             else { continue }
             switch action {
-            case "create": return Event(container: container, change: .created)
+            case "create" where container.isNamed(attributes["name"]?.stringValue ?? ""):
+                return Event(container: container, change: .created)
             case "oom": outOfMemory.insert(id)
             case "die":
                 let code = attributes["exitCode"]?.stringValue.flatMap { Int32($0) } ?? -1

@@ -51,14 +51,12 @@ enum Podman {
         }
     }
 
-    /// The body of a task's container, with files that are mounted into it.
-    static func body(_ body: JSONValue, _ files: [Mount]) -> JSONValue {
+    /// The body of a task's container.
+    static func body(_ body: JSONValue) -> JSONValue {
         var body = body
         var host = body["HostConfig"] ?? .null
         // The host name belongs to the network container.
         host["UTSMode"] = host["NetworkMode"]
-        // With `z`, SELinux lets the container read them; other mounts cannot ask for that.
-        host["Binds"] = .strings(files.map { "\($0.source):\($0.target):ro,z" })
         host["Mounts"] = .array((host["Mounts"]?.arrayValue ?? []).map { mount(like: $0) })
         body["HostConfig"] = host
         if let words = body["Healthcheck"]?["Test"]?.arrayValue?.compactMap(\.stringValue) {

@@ -4,9 +4,8 @@ import SwarmCore
 
 /// Carries out the steps of `Work`.
 struct StepRunner: Sendable {
-    /// Time for a registry to answer when the image is there in any case.
-    private static let presentMilliseconds: Int64 = 3_000
-    private static let absentMilliseconds: Int64 = 120_000
+    /// Time for a registry to begin its answer; dockerd gives up before.
+    private static let registryMilliseconds: Int64 = 120_000
 
     let engine: EngineClient
     let node: AgentNode
@@ -56,7 +55,9 @@ struct StepRunner: Sendable {
             let body = try ContainerBody(task, on: node)
                 .networkContainer(onHost: hooks.isOnHost(task))
             let name = Work.networkContainerName(of: task.id)
-            let container = try await engine.create(name, body, for: task.id)
+            let container = try await engine.withPauseImage { () throws(EngineFault) in
+                try await engine.create(name, body, for: task.id)
+            }
             guard case .created = container.state else { return .container(container) }
             return .container(try await engine.start(container.id))
         case .wire(let pid): return .wired(try await hooks.wire(task, pid))
@@ -74,12 +75,26 @@ struct StepRunner: Sendable {
     private func taskContainer(_ task: SwarmTask, in network: String) async throws -> JSONValue {
         let body = try ContainerBody(task, on: node)
         guard engine.isPodman else {
-            return try body.taskContainer(in: network, try await hooks.place(task, node, []))
+            let files = try await place(task, [], in: network)
+            guard engine.hasSELinux else { return try body.taskContainer(in: network, files) }
+            return try body.taskContainer(in: network, relabelling: files)
         }
         let holder = try body.networkContainer(onHost: hooks.isOnHost(task))
-        let names = Podman.files(like: holder, for: body.spec)
-        let files = try await hooks.place(task, node, names)
-        return Podman.body(try body.taskContainer(in: network, []), files)
+        let files = try await place(task, Podman.files(like: holder, for: body.spec), in: network)
+        return Podman.body(try body.taskContainer(in: network, relabelling: files))
+    }
+
+    /// Writes the task's files, with owners as the users of its containers have them on the node.
+    private func place(
+        _ task: SwarmTask,
+        _ more: [ContainerFile],
+        in network: String
+    ) async throws -> [Mount] {
+        var owners = OwnerMap()
+        if engine.remapsUsers, let pid = try await engine.inspect(network)?.pid {
+            owners = try OwnerMap(of: pid)
+        }
+        return try await hooks.place(task, node, more, owners)
     }
 
     /// Pulls an image, but uses the one that is there if its digest is given or the pull fails.
@@ -92,10 +107,13 @@ struct StepRunner: Sendable {
             try await engine.pull(
                 spec.image,
                 auth: spec.registryAuth,
-                answerMilliseconds: isPresent ? Self.presentMilliseconds : Self.absentMilliseconds
+                answerMilliseconds: Self.registryMilliseconds
             )
         } catch {
-            if isPresent { return }
+            if isPresent {
+                if Task.isCancelled { return }
+                return hooks.warn("cannot pull \(spec.image), using the local image: \(error)")
+            }
             if case .lost = error { throw error }
             throw ContainerBody.Refusal(description: "No such image: \(spec.image) (\(error))")
         }
@@ -103,7 +121,9 @@ struct StepRunner: Sendable {
 
     /// Tells `Work` what the failure says about the step.
     private static func failure(_ error: any Error, of step: Work.Step) -> Work.Failure {
-        if error is ContainerFile.Missing { return Work.Failure(.waiting, "\(error)") }
+        if error is ContainerFile.Missing || error is AgentHooks.NotReady {
+            return Work.Failure(.waiting, "\(error)")
+        }
         guard let fault = error as? EngineFault else {
             let isFinal = error is ContainerBody.Refusal
             return Work.Failure(isFinal ? .final : .unknown, "\(error)")

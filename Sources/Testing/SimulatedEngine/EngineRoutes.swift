@@ -101,6 +101,7 @@ extension EngineState {
                     "Plugins": ["Log": ["json-file"], "Network": ["bridge"], "Volume": ["local"]],
                 ]
             )
+        case ("GET", "plugins", 1): return .json(200, .array(plugins))
         case ("GET", "events", 1): return .events(labels: request.filter("label"))
         case (_, "images", _): return image(request)
         case ("GET", "containers", 2) where request.path[1] == "json": return list(request)

@@ -56,6 +56,8 @@ package struct EngineState {
     /// Images that a pull finds; nil where the registry does not answer.
     package var registry: Set<String>? = []
     package var faults: [Fault] = []
+    /// What `/plugins` lists.
+    package var plugins: [JSONValue] = []
     /// Time before each answer.
     package var latencyMilliseconds: Int64 = 0
     /// The state of the engine's own swarm mode.

@@ -63,7 +63,7 @@ package final class FakeManagers: Sendable {
                 return []
             },
             serve: { [self] task, pid in note(task.id, pid > 0 ? "serve" : "serve nothing") },
-            place: { [self] task, node, more in
+            place: { [self] task, node, more, _ in
                 let known = state.withLock { $0.files }
                 let files = try ContainerFile.all(of: task, on: node, from: known) + more
                 return files.map { file in
