@@ -98,7 +98,7 @@ struct RefusalTests {
 
     @Test(
         "versions of the API that are too old or too new are refused with Docker's words",
-        arguments: [("v1.39", "too old"), ("v9.99", "too new"), ("v1.51", "too new")]
+        arguments: [("v1.23", "too old"), ("v9.99", "too new"), ("v1.52", "too new")]
     )
     func clientVersions(version: String, text: String) throws {
         var swarm = try testSwarm()
@@ -108,12 +108,16 @@ struct RefusalTests {
     }
 
     @Test(
-        "an older engine is asked in its own version",
-        arguments: [("/v1.50/a/b", "v1.41"), ("/v1.40/a/b", "v1.40"), ("/a/b", "v1.41")]
+        "an engine is asked in the nearest version that it serves",
+        arguments: [
+            ("/v1.50/a", 12...41, "/v1.41"), ("/v1.40/a", 12...41, "/v1.40"), ("/a", 12...41, ""),
+            ("/v1.24/a", 44...52, "/v1.44"), ("/a", 44...52, "/v1.51"),
+        ] as [(String, ClosedRange<UInt32>, String)]
     )
-    func engineVersions(target: String, version: String) throws {
-        let debian = try #require(DockerVersion("1.41"))
-        #expect(try DockerRequest("GET", target).path(for: debian) == [version, "a", "b"])
+    func engineVersions(target: String, minors: ClosedRange<UInt32>, prefix: String) throws {
+        let oldest = DockerVersion(major: 1, minor: minors.lowerBound)
+        let newest = DockerVersion(major: 1, minor: minors.upperBound)
+        #expect(try DockerRequest("GET", target).prefix(for: oldest...newest) == prefix)
     }
 
     @Test("a body must be JSON, say so, and end")

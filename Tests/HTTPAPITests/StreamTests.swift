@@ -23,15 +23,15 @@ private final class Signals: Sendable {
 }
 
 private func handler(
-    streamsBody: (@Sendable (APIRequest) -> Bool)? = nil,
+    bodyMode: (@Sendable (APIRequest) -> APIBodyMode)? = nil,
     _ answer: @escaping @Sendable (APIRequest, APIInput) async -> APIAnswer
-) -> APIExchangeHandler { APIExchangeHandler(streamsBody: streamsBody, answer: answer) }
+) -> APIExchangeHandler { APIExchangeHandler(bodyMode: bodyMode, answer: answer) }
 
 private let plain = APIResponse(status: 200, contentType: "text/plain", body: [])
 private let upgrade = "Connection: Upgrade\r\nUpgrade: tcp\r\n"
 
 @Suite(
-    "Streamed responses, bodies in parts and hijacked connections",
+    "Streamed responses, bodies in parts and raw connections",
     .ownThread,
     .timeLimit(.minutes(3))
 )
@@ -151,7 +151,9 @@ struct StreamTests {
     func upload() async throws {
         var limits = APILimits()
         limits.bodyBytesMax = 1000
-        let exchanges = handler(streamsBody: { $0.path == ["load"] }) { _, input in
+        let exchanges = handler(bodyMode: { $0.path == ["load"] ? .streamed : .collected }) {
+            _,
+            input in
             var count = 0
             var sum: UInt64 = 0
             var largest = 0
@@ -184,7 +186,7 @@ struct StreamTests {
     @Test("a handler may answer before a body is complete, and learns when it breaks off")
     func partialUpload() async throws {
         let signals = Signals()
-        let exchanges = handler(streamsBody: { _ in true }) { request, input in
+        let exchanges = handler(bodyMode: { _ in .streamed }) { request, input in
             if request.path == ["early"] { return .whole(.failure(409, "no")) }
             do {
                 while try await input.next() != nil {}
@@ -205,75 +207,83 @@ struct StreamTests {
         }
     }
 
-    @Test("a request with a body takes over its connection, and either side may finish first")
-    func hijack() async throws {
-        let exchanges = handler { request, _ in
-            let body = String(decoding: request.body, as: UTF8.self)
-            return .hijack(contentType: "application/vnd.docker.raw-stream") { input, output in
-                try await output.write(Array("<\(body)>".utf8))
-                while let part = try await input.next() { try await output.write(part) }
-                // The client has finished sending and still listens.
-                try await output.write(Array("<end>".utf8))
-            }
+    /// Sends back all that follows a head, and `<end>` when the client has stopped sending.
+    private static let echo = handler(bodyMode: { $0.path == ["raw"] ? .raw : .collected }) {
+        request,
+        input in
+        if request.path != ["raw"] { return .whole(.text("plain")) }
+        return .raw { output in
+            while let part = try await input.next() { try await output.write(part) }
+            try await output.write(Array("<end>".utf8))
         }
-        try await withServer(exchanges: exchanges) { path, _ in
+    }
+
+    @Test(
+        "a request takes over its connection with any protocol, and either side may finish first",
+        arguments: [upgrade, "Connection: Upgrade\r\nUpgrade: h2c\r\n", ""]
+    )
+    func raw(headers: String) async throws {
+        try await withServer(exchanges: Self.echo) { path, _ in
+            let head = "POST /raw HTTP/1.1\r\nHost: w\r\n\(headers)Content-Length: 2\r\n\r\n"
             let text = try await exchange(
                 path,
-                [
-                    "POST /exec/1/start HTTP/1.1\r\nHost: w\r\n\(upgrade)Content-Length: 13\r\n"
-                        + "Content-Type: application/json\r\n\r\n{\"Tty\":false}",
-                    "hello",
-                ],
+                [head + "{}early\r\n\r\n>", "hello"],
                 awaiting: ">",
                 finished: {}
             )
-            #expect(
-                text
-                    == "HTTP/1.1 101 UPGRADED\r\nContent-Type: application/vnd.docker.raw-stream\r\n"
-                    + "Connection: Upgrade\r\nUpgrade: tcp\r\n\r\n<{\"Tty\":false}>hello<end>"
-            )
+            #expect(text == "{}early\r\n\r\n>hello<end>")
         }
     }
 
-    @Test("bytes that follow a request at once belong to the hijacked connection")
-    func eagerClient() async throws {
+    @Test("a connection is taken over after an earlier request, also if the head comes in pieces")
+    func rawAfterPlain() async throws {
+        try await withServer(exchanges: Self.echo) { path, _ in
+            try await connection(to: path).executeThenClose { inbound, outbound in
+                var parts = inbound.makeAsyncIterator()
+                var received = ""
+                let steps = [
+                    ("POST /a HTTP/1.1\r\nContent-Length: 1\r\n\r\nx", "plain"),
+                    ("GET /raw HTTP/1.1\r\n\r", ""), ("\nbytes", "plainbytes"),
+                ]
+                for (sent, end) in steps {
+                    try await outbound.write(ByteBuffer(string: sent))
+                    while !received.hasSuffix(end), let part = try await parts.next() {
+                        received += String(buffer: part)
+                    }
+                }
+                #expect(received.hasSuffix("plainbytes"), "\(received)")
+            }
+        }
+    }
+
+    @Test("a client that stops sending gets its stream, and a stream that pauses then is cut off")
+    func halfClosed() async throws {
         let exchanges = handler { _, _ in
-            .hijack(contentType: "") { input, output in
-                if let part = try await input.next() { try await output.write(part) }
+            .stream(plain) { output in
+                try await output.write(Array("one".utf8))
+                try await Task.sleep(for: .seconds(3600))
             }
         }
         try await withServer(exchanges: exchanges) { path, _ in
-            let text = try await exchange(
-                path,
-                ["POST /a HTTP/1.1\r\nHost: w\r\n\(upgrade)Content-Length: 2\r\n\r\n{}early"]
-            )
-            #expect(text.hasSuffix("\r\n\r\nearly"), "\(text)")
+            let text = try await exchange(path, ["GET / HTTP/1.1\r\n\r\n"], finished: {})
+            #expect(text.hasSuffix("3\r\none\r\n"), "\(text)")
         }
     }
 
-    @Test("without an upgrade there is no hijacked connection")
-    func noUpgrade() async throws {
-        let exchanges = handler { _, _ in .hijack(contentType: "") { _, _ in } }
-        try await withServer(exchanges: exchanges) { path, _ in
-            let text = try await exchange(
-                path,
-                ["POST /a HTTP/1.1\r\nHost: w\r\nConnection: close\r\n\r\n"]
-            )
-            #expect(text.hasPrefix("HTTP/1.1 400 "), "\(text)")
-        }
-    }
-
-    @Test("stopping the server ends streams and hijacked connections")
+    @Test("stopping the server ends streams and raw connections")
     func stop() async throws {
         let signals = Signals()
-        let exchanges = handler { request, _ in
+        let exchanges = handler(bodyMode: { $0.path == ["b"] ? .raw : .collected }) { request, _ in
             let wait = { @Sendable in
                 signals.send("started")
                 try await Task.sleep(for: .seconds(3600))
             }
             return request.path == ["a"]
                 ? .stream(plain) { _ in try await wait() }
-                : .hijack(contentType: "") { _, _ in try await wait() }
+                : .raw { output in
+                    try await output.write(Array("raw".utf8))
+                    try await wait()
+                }
         }
         try await withServer(exchanges: exchanges) { path, server in
             async let stream = exchange(path, ["GET /a HTTP/1.1\r\nHost: w\r\n\r\n"])
@@ -283,7 +293,7 @@ struct StreamTests {
             server.stop()
             let texts = try await (stream, talk)
             #expect(texts.0.hasPrefix("HTTP/1.1 200 ") && !texts.0.hasSuffix("0\r\n\r\n"))
-            #expect(texts.1.hasPrefix("HTTP/1.1 101 "))
+            #expect(texts.1 == "raw")
         }
     }
 }

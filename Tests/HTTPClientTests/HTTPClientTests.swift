@@ -70,21 +70,14 @@ struct HTTPClientTests {
         }
     }
 
-    @Test("after an upgrade, bytes go both ways until the client closes its side")
+    @Test("on a raw connection, bytes go both ways until the client closes its side")
     func upgrade() async throws {
         let head = "HTTP/1.1 101 UPGRADED\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\nearly"
         try await ScriptedServer.run(.echo(head)) { server in
-            let request = HTTPRequest(
-                "POST",
-                "/exec/1/start",
-                body: .whole(Array("{}".utf8)),
-                isUpgrade: true
-            )
-            let (head, call) = try await HTTPClient(socketPath: server.path)
-                .open(request, timeoutMilliseconds: 60_000)
-            #expect(head.status == 101)
-            let early = try await read(call, "early".utf8.count)
-            #expect(early == "early")
+            let call = try await HTTPClient(socketPath: server.path).connectRaw()
+            try await call.write(Array("POST /a HTTP/1.1\r\nContent-Length: 2\r\n\r\n{}".utf8))
+            let early = try await read(call, head.utf8.count)
+            #expect(early == head)
             try await call.write(Array("one".utf8))
             let echo = try await read(call, 3)
             #expect(echo == "one")
@@ -105,7 +98,7 @@ struct HTTPClientTests {
         let answer = "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"
         try await ScriptedServer.run(.parts([answer], closes: false, after: "0\r\n\r\n")) {
             server in
-            let request = HTTPRequest("PUT", "/archive", body: .streamed)
+            let request = HTTPRequest("PUT", "/archive", body: .streamed(length: nil))
             let call = try await HTTPClient(socketPath: server.path).begin(request)
             try await call.write(Array("abc".utf8))
             try await call.write(Array("de".utf8))

@@ -37,7 +37,7 @@ private struct DockerHost {
     /// Every `docker` of this machine: a distribution's own may be years older than the newest.
     static let programs = Tool.searchPath.split(separator: ":").map { "\($0)/docker" }
         // `/bin` is the same folder as `/usr/bin`.
-        .filter { $0.hasPrefix("/usr/") && Tool.path($0) != nil }
+        .filter { !$0.hasPrefix("/bin/") && Tool.path($0) != nil }
 
     let program: String
     let socket: String
@@ -227,7 +227,10 @@ struct DockerCommandTests {
         arguments: DockerHost.programs
     )
     func exec(program: String) async throws {
-        let handler = APIExchangeHandler { request, _ in
+        let handler = APIExchangeHandler(bodyMode: { $0.path.last == "start" ? .raw : .collected })
+        {
+            request,
+            input in
             switch (request.method, request.path.dropFirst().joined(separator: "/")) {
             case ("GET", "_ping"), ("GET", ""):
                 var reply = APIResponse.text("OK")
@@ -237,7 +240,12 @@ struct DockerCommandTests {
                 return .whole(.json(["Id": "k1", "State": ["Running": true], "Config": [:]]))
             case ("POST", "containers/k1/exec"): return .whole(.json(["Id": "e1"], status: 201))
             case ("POST", "exec/e1/start"):
-                return .hijack(contentType: "application/vnd.docker.raw-stream") { input, output in
+                return .raw { output in
+                    // The client sends its request's body, and then waits for this head.
+                    _ = try await input.next()
+                    let head =
+                        "HTTP/1.1 101 UPGRADED\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n"
+                    try await output.write(Array(head.utf8))
                     while let part = try await input.next() {
                         let length = UInt8(clamping: part.count)
                         try await output.write([1, 0, 0, 0, 0, 0, 0, length] + part)

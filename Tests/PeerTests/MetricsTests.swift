@@ -187,7 +187,11 @@ struct MetricsTests {
             #expect((80 * 86_400...90 * 86_400).contains(seconds))
             #expect(page.value("waggle_cluster_tasks", ["state": "running"]) == 0)
             let families = page.helps.filter { $0.hasPrefix("waggle_cluster_") }
-            #expect(Self.documented("swarm.md").subtracting(["waggle_engine_up"]) == families)
+            // This node has no engine.
+            let absent = ["engine_up", "node_can_run_tasks", "firewall_restorations_total"]
+            #expect(
+                Self.documented("swarm.md").subtracting(absent.map { "waggle_\($0)" }) == families
+            )
         }
     }
 

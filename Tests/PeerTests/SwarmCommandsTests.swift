@@ -38,8 +38,11 @@ struct SwarmCommandsTests {
 
     private func pretty(_ manager: SwarmSession) async throws {
         try await manager.change("node update --label-add zone=east two")
+        // Client 29 prints the network's id, also at dockerd's own swarm.
+        let older = "/usr/bin/docker -H unix://\(manager.node.socket) service inspect --pretty web"
+        #expect(try await require(older).text.contains("Networks: shop"))
         for (command, texts) in [
-            ("service inspect --pretty web", ["Global", "Networks: shop", "PublishedPort = 8080"]),
+            ("service inspect --pretty web", ["Global", "PublishedPort = 8080"]),
             ("node inspect --pretty two", ["zone=east", "Ready", "192.0.2.2", "TLS Info"]),
             ("secret inspect --pretty key", ["a=b", "Created at"]),
             ("config inspect --pretty conf", ["a=b", "text"]),
@@ -78,7 +81,7 @@ struct SwarmCommandsTests {
         #expect(types.contains("Images:2"), "\(types)")
         let info = try JSON(try await manager.done("info --format json"))
         #expect(info["Swarm"]["LocalNodeState"].text == "active")
-        #expect(try await manager.done("version --format {{.Server.APIVersion}}") == "1.50")
+        #expect(try await manager.done("version --format {{.Server.APIVersion}}") == "1.51")
     }
 
     private func logs(_ manager: SwarmSession) async throws {
@@ -151,7 +154,7 @@ struct SwarmCommandsTests {
 
     @Test(
         "docker-compose runs a project on a swarm's network",
-        Requirement.tools("docker-compose")
+        Requirement.tools("/usr/bin/docker-compose")
     )
     func compose() async throws {
         try await SwarmSession.run { session in
@@ -176,7 +179,8 @@ struct SwarmCommandsTests {
                 """
             )
             func compose(_ line: String) async throws -> Outcome {
-                let command = "docker-compose -H unix://\(session.node.socket) -p p -f \(file)"
+                let command =
+                    "/usr/bin/docker-compose -H unix://\(session.node.socket) -p p -f \(file)"
                 return try await Harness.run(words("\(command) \(line)"))
             }
             let up = try await compose("up -d")

@@ -93,6 +93,9 @@ struct SwarmManagersTests {
         }
         #expect(isRefused)
         #expect(try await alone.done("service ls -q") != "")
+        // The engine's commands need no leader.
+        #expect(try await alone.done("run --rm box:1 sh -c hostname") != "")
+        try await alone.done("network prune -f")
         #expect(try await alone.done("ps -q --no-trunc") == containers)
         try await other.change("service update -d --label-add cut=1 web")
         try await cluster.mend(alone)

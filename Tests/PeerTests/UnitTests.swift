@@ -32,7 +32,11 @@ struct UnitTests {
         let stored = try #require(Int(Self.value("FileDescriptorStoreMax")))
         #expect(stored >= 1024 && stored < 65_536)
         #expect(!Self.value("CapabilityBoundingSet").contains("~"))
-        #expect(Self.value("CapabilityBoundingSet").split(separator: " ").count < 8)
+        let capabilities = [
+            "SYS_ADMIN", "NET_ADMIN", "NET_BIND_SERVICE", "SYS_PTRACE", "DAC_OVERRIDE", "CHOWN",
+            "NET_RAW", "SYS_CHROOT",
+        ]
+        #expect(words(Self.value("CapabilityBoundingSet")) == capabilities.map { "CAP_\($0)" })
     }
 
     /// A command prefix that runs a program with the unit's capabilities and no way to gain
@@ -116,12 +120,15 @@ struct UnitTests {
     .timeLimit(.minutes(10))
 )
 struct UnitSystemCallTests {
-    @Test("it allows all system calls of the daemon")
+    @Test(
+        "it allows all system calls of the daemon",
+        .enabled("tracing is forbidden here") { try await tracer(to: "/dev/null") != nil }
+    )
     func calls() async throws {
         let folder = try Folder()
         defer { folder.remove() }
         let trace = folder.file("trace")
-        guard let strace = try await Self.tracer(to: trace) else { return }
+        let strace = try #require(try await Self.tracer(to: trace))
         try await withNode(.init(configuration: "{}", prefix: strace)) { node in
             try await UnitTests.everything(node)
             try await node.end()

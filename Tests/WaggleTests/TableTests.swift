@@ -146,4 +146,21 @@ struct SocketPathTests {
         let both = ["/run/waggle/waggle.sock", "/run/user/1/waggle.sock"]
         #expect(path(nil, user, present: both) == "/run/user/1/waggle.sock")
     }
+
+    @Test("the socket in the system's configuration comes before the default one")
+    func configured() {
+        func path(_ present: [String], _ environment: [String: String] = [:]) -> String {
+            APISocketPath.forCommand(
+                flag: nil,
+                environment: environment,
+                isRoot: true,
+                exists: { present.contains($0) },
+                configured: { "/run/docker.sock" }
+            )
+        }
+        #expect(path(["/run/docker.sock", APISocketPath.system]) == "/run/docker.sock")
+        #expect(path([]) == "/run/docker.sock")
+        #expect(path([APISocketPath.system]) == APISocketPath.system)
+        #expect(path([], ["WAGGLE_API_SOCKET": "/a"]) == "/a")
+    }
 }

@@ -13,6 +13,9 @@ import UnixSignals
 /// Runs the daemon: loads the configuration, starts all services, prints `ready`, and stops them
 /// in order.
 package struct Daemon: Sendable {
+    /// A build sends its arguments and the credentials of all registries in the request's head.
+    private static let headBytesMax = 256 << 10
+
     private let configuration: Configuration
     /// Changes with a reload.
     private let overlay: Board<Configuration.Overlay>
@@ -34,7 +37,9 @@ package struct Daemon: Sendable {
     /// Throws: `StartupError` or an `APIServerError` if the start fails. It leaves nothing
     /// running.
     package func run() async throws {
-        let inherited = InheritedSockets.take()
+        var passed = InheritedSockets.take()
+        let sockets = APISockets(configuration.api, taking: &passed)
+        let inherited = passed
         let logger = Self.logger(configuration.log)
         Host.raiseDescriptorLimit()
         HTTPClient.prepare()
@@ -44,7 +49,8 @@ package struct Daemon: Sendable {
             try ControlState.start(configuration, inherited: inherited, logger: logger)
         }
         let gossip = GossipControl(loop: loop, logger: logger)
-        let swarm = swarm(loop, gossip, logger)
+        let engine = configuration.engine.socketPath(besides: sockets.paths)
+        let swarm = swarm(engine, loop, gossip, logger)
         do {
             // A member of a swarm gossips once the swarm has told its networks' ids.
             if !isMember { try await gossip.begin() }
@@ -55,7 +61,7 @@ package struct Daemon: Sendable {
         await swarm.begin()
         let api: APIServer
         do {
-            api = try await bind(loop, gossip, swarm, logger)
+            api = try await bind(sockets, loop, gossip, swarm, logger)
         } catch {
             await swarm.end()
             await gossip.end(isLeaving: false)
@@ -112,6 +118,8 @@ package struct Daemon: Sendable {
                 + " version=\(WaggleVersion.text)\n"
         )
         ServiceNotification.send(.ready)
+        // Beside the requests, since it reads the mounts of every container.
+        if Host.isRoot { Task { await SwarmService.onThread { sockets.renewMounts(logger) } } }
         try await services.run()
         ServiceNotification.send(.stopping)
         ending.enter(.swarm)
@@ -136,6 +144,7 @@ package struct Daemon: Sendable {
     }
 
     private func swarm(
+        _ engineSocket: String?,
         _ loop: ControlLoop,
         _ gossip: GossipControl,
         _ logger: Logger
@@ -148,7 +157,7 @@ package struct Daemon: Sendable {
                 folder: SwarmFolder(stateDirectory: configuration.stateDirectory),
                 runtimeDirectory: configuration.runtimeDirectory,
                 nodeName: configuration.nodeName,
-                engineSocket: configuration.engine.socketPath,
+                engineSocket: engineSocket,
                 overlay: overlay,
                 listen: configuration.cluster?.listen,
                 advertise: configuration.cluster?.advertise,
@@ -162,6 +171,7 @@ package struct Daemon: Sendable {
     }
 
     private func bind(
+        _ sockets: APISockets,
         _ loop: ControlLoop,
         _ gossip: GossipControl,
         _ swarm: SwarmService,
@@ -170,68 +180,36 @@ package struct Daemon: Sendable {
         let local = LocalAPI(loop: loop, gossip: gossip, swarm: swarm)
         let docker = DockerRoutes(
             swarm: swarm,
-            access: EngineAccess(socketPath: configuration.engine.socketPath)
+            access: EngineAccess(socketPath: swarm.engineSocket)
         )
-        let socket = APIListener(
-            .unix(path: configuration.api.socket, group: configuration.api.group),
-            exchanges: APIExchangeHandler(streamsBody: { EngineProxy.isUpload($0) }) {
-                request,
-                input in
-                request.path.first == WaggleRoute.prefix.first
+        @Sendable func isLocal(_ request: APIRequest) -> Bool {
+            request.path.first == WaggleRoute.prefix.first
+        }
+        let handler = APIExchangeHandler(
+            bodyMode: { isLocal($0) ? .collected : EngineProxy.bodyMode(of: $0) },
+            answer: { request, input in
+                isLocal(request)
                     ? .whole(await local.answer(request)) : await docker.answer(request, input)
             }
         )
         var limits = APILimits()
-        limits.connectionCountMax = min(
-            limits.connectionCountMax,
-            DescriptorShares(limit: Host.descriptorsMax).commandCount
-        )
-        let metrics = configuration.metrics
-        let server = try await Self.bind(socket, metrics, limits, loop, swarm, logger)
-        for notice in server.notices {
-            switch notice {
-            case .groupUnknown(let group) where configuration.api.isGroupExplicit:
-                logger.warning(
-                    "api.group does not exist; the socket is the daemon's own group's",
-                    metadata: ["group": "\(group)"]
-                )
-            case .groupRefused(let group):
-                logger.warning(
-                    "the socket could not be given to api.group",
-                    metadata: ["group": "\(group)"]
-                )
-            case .groupUnknown:
-                break
-            }
+        limits.connectionCountMax = DescriptorShares(limit: Host.descriptorsMax).commandCount
+        limits.headBytesMax = Self.headBytesMax
+        var listeners = sockets.listeners(handler)
+        if let listen = configuration.metrics.listen {
+            var observer = APIListener(.tcp(listen)) { await Self.observe($0, loop, swarm) }
+            // The default address was not configured, so its failure is only a warning.
+            observer.isOptional = !configuration.metrics.isExplicit
+            listeners.append(observer)
         }
-        return server
-    }
-
-    /// Binds the API's socket, and the metrics address if possible.
-    private static func bind(
-        _ socket: APIListener,
-        _ metrics: Configuration.Metrics,
-        _ limits: APILimits,
-        _ loop: ControlLoop,
-        _ swarm: SwarmService,
-        _ logger: Logger
-    ) async throws -> APIServer {
-        guard let listen = metrics.listen else {
-            return try await APIServer.bind([socket], limits: limits)
+        let server = try await APIServer.bind(listeners, limits: limits)
+        if let listen = configuration.metrics.listen, server.addresses.isEmpty {
+            logger.warning(
+                "no metrics: the default address is taken; set metrics.listen",
+                metadata: ["address": "\(listen)"]
+            )
         }
-        let observer = APIListener(.tcp(listen)) { await Self.observe($0, loop, swarm) }
-        if metrics.isExplicit {
-            return try await APIServer.bind([socket, observer], limits: limits)
-        }
-        if let server = try? await APIServer.bind([socket, observer], limits: limits) {
-            return server
-        }
-        // The default metrics address was not configured, so its failure is only a warning.
-        let server = try await APIServer.bind([socket], limits: limits)
-        logger.warning(
-            "no metrics: the default address is taken; set metrics.listen",
-            metadata: ["address": "\(listen)"]
-        )
+        sockets.warn(of: server.notices, engine: swarm.engineSocket, logger)
         return server
     }
 
@@ -269,13 +247,15 @@ extension Configuration.Engine {
     private static let standardPaths = ["/run/docker.sock", "/run/podman/podman.sock"]
 
     /// The engine's socket; nil if this node runs no tasks.
-    fileprivate var socketPath: String? {
-        switch self {
+    ///
+    /// `own`: the daemon's sockets, one of which may have the place of Docker's.
+    fileprivate func socketPath(besides own: [String]) -> String? {
+        let paths = Self.standardPaths.filter { !own.contains($0) }
+        return switch self {
         case .socket(let path): path
         case .absent: nil
         case .standard:
-            Self.standardPaths.first { FileManager.default.fileExists(atPath: $0) }
-                ?? Self.standardPaths.first
+            paths.first { FileManager.default.fileExists(atPath: $0) } ?? paths.first
         }
     }
 }

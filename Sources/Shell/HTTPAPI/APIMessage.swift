@@ -25,6 +25,8 @@ package struct APIRequest: Sendable, Hashable {
     package var isHead = false
     /// The client, if it has connected to a unix socket.
     package var peer: APIPeer?
+    /// The path and query as the client wrote them; nil unless a server received the request.
+    package var sentTarget: String?
 
     package init(
         method: String,

@@ -16,7 +16,8 @@ package struct APIPeer: Sendable, Hashable {
             name: NIOBSDSocket.Option(rawValue: SO_PEERCRED)
         )
         peer.whenSuccess { peer in
-            if peer.processID != 0 { found(peer) }
+            // TCP has no user. A process outside of this PID namespace has one, with the id 0.
+            if peer.userID != .max { found(peer) }
         }
     }
 }

@@ -40,11 +40,24 @@ package struct APIListener: Sendable {
     package enum Address: Sendable, Hashable {
         /// A socket file with mode 0660 and the group `group`, if that exists and may be set.
         case unix(path: String, group: String?)
+        /// A listening socket of the service manager, whose file outlives the server.
+        ///
+        /// The server owns the descriptor. `access`: nil leaves the file's mode and group alone.
+        case inherited(descriptor: Int32, path: String, access: Access?)
         case tcp(SocketEndpoint)
+    }
+
+    /// Mode 0660 for a socket file, with this group or else the daemon's own.
+    package struct Access: Sendable, Hashable {
+        let group: String?
+
+        package init(group: String?) { self.group = group }
     }
 
     package var address: Address
     package var handler: APIExchangeHandler
+    /// Whether the server starts without this listener if it cannot be opened.
+    package var isOptional = false
 
     package init(_ address: Address, handler: @escaping APIHandler) {
         self.address = address
@@ -94,7 +107,7 @@ package final class APIServer: Sendable {
         tasks = parts.tasks
     }
 
-    /// Opens all listeners or none.
+    /// Opens all listeners that are not optional, or none.
     ///
     /// Throws: `APIServerError` when a listener cannot be opened.
     package static func bind(
@@ -106,6 +119,7 @@ package final class APIServer: Sendable {
             do {
                 try await parts.open(listener, limits: limits)
             } catch {
+                if listener.isOptional { continue }
                 await parts.close()
                 throw error
             }
@@ -162,8 +176,17 @@ private struct Parts {
             } catch {
                 throw .cannotBind(path, cause: "\(error)")
             }
-            try SocketFile.restrict(path)
-            if let group, let notice = SocketFile.give(path, to: group) { notices.append(notice) }
+            if let notice = try SocketFile.restrict(path, to: group) { notices.append(notice) }
+        case .inherited(let descriptor, let path, let access):
+            let bootstrap = bootstrap(listener.handler, limits)
+            do {
+                listeners.append(try await bootstrap.withBoundSocket(descriptor).get())
+            } catch {
+                throw .cannotBind(path, cause: "\(error)")
+            }
+            if let access, let notice = try SocketFile.restrict(path, to: access.group) {
+                notices.append(notice)
+            }
         case .tcp(let endpoint):
             let bootstrap = bootstrap(listener.handler, limits)
                 .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
@@ -193,7 +216,7 @@ private struct Parts {
         let connections = connections
         let tasks = tasks
         return ServerBootstrap(group: threads)
-            .serverChannelOption(.backlog, value: 128)
+            .serverChannelOption(.backlog, value: 4096)
             .serverChannelOption(.autoRead, value: false)
             // A client that closes its sending side still expects its response.
             .childChannelOption(.allowRemoteHalfClosure, value: true)
@@ -208,11 +231,18 @@ private struct Parts {
                         try pipeline.addHandler(HTTPOverflow(limits))
                         return
                     }
-                    let codec = HTTPCodec(decoder)
-                    try codec.add(to: pipeline)
-                    try pipeline.addHandler(
-                        HTTPConnection(limits, codec: codec, handler: handler, tasks: tasks)
-                    )
+                    let rawSwitch = RawSwitch()
+                    try pipeline.addHandlers([
+                        rawSwitch, HTTPResponseEncoder(),
+                        ByteToMessageHandler(HTTPRequestDecoder(limitConfiguration: decoder)),
+                        HTTPServerPipelineHandler(), NIOHTTPResponseHeadersValidator(),
+                        HTTPConnection(
+                            limits,
+                            rawSwitch: rawSwitch,
+                            handler: handler,
+                            tasks: tasks
+                        ),
+                    ])
                 }
             }
     }

@@ -10,22 +10,27 @@ package enum APISocketPath {
         return folder + "/waggle.sock"
     }
 
-    /// Where a command connects: the flag, the variable, or the daemon's default.
+    /// Where a command connects: the flag, a variable, or the daemon's socket.
     ///
     /// If the user has no daemon of their own, this is the system's daemon, which may be
-    /// accessible through its group.
+    /// accessible through its group. `configured` returns `api.socket` of that daemon's file.
     package static func forCommand(
         flag: String?,
         environment: [String: String],
         isRoot: Bool,
-        exists: (String) -> Bool
+        exists: (String) -> Bool,
+        configured: () -> String? = { nil }
     ) -> String {
         if let flag { return flag }
-        if let named = environment[variable], !named.isEmpty { return named }
+        for name in [variable, "WAGGLE_API_SOCKET"] {
+            if let named = environment[name], !named.isEmpty { return named }
+        }
         let own = forDaemon(
             isRoot: isRoot,
             runtimeDirectory: environment["XDG_RUNTIME_DIR"]
         )
-        return !exists(own) && exists(system) ? system : own
+        if own != system, exists(own) { return own }
+        let shared = [configured(), system].compactMap { $0 }
+        return shared.first(where: exists) ?? (own == system ? shared[0] : own)
     }
 }

@@ -5,31 +5,38 @@ package enum APIAnswer: Sendable {
     case whole(APIResponse)
     /// Sends the response's head at once, and then what the closure writes.
     ///
-    /// The response's body is ignored. The closure's task is cancelled when the client disconnects
-    /// or ends its sending side. If the closure throws, the connection is closed without the
-    /// body's end, so that the client knows that something is missing.
+    /// The response's body is ignored. The closure's task is cancelled when the client disconnects,
+    /// or when it has ended its sending side and the stream pauses. If the closure throws, the
+    /// connection is closed without the body's end, so that the client knows that something is
+    /// missing.
     case stream(APIResponse, @Sendable (APIOutput) async throws -> Void)
-    /// Answers 101 to a request with an `Upgrade` header, after which both sides send bytes.
+    /// Sends what the closure writes as it is, with no head, and then closes the connection.
     ///
-    /// The end of the input means only that the client has finished sending. The connection is
-    /// closed when the closure returns. A request without `Upgrade` gets a 400 instead.
-    case hijack(contentType: String, @Sendable (APIInput, APIOutput) async throws -> Void)
+    /// There is no timeout, since a terminal may be silent for days.
+    case raw(@Sendable (APIOutput) async throws -> Void)
+}
+
+/// How a handler gets the bytes that follow a request's head.
+package enum APIBodyMode: Sendable {
+    /// The request has its whole body, and the input is empty.
+    case collected
+    /// The input has the body, in parts.
+    case streamed
+    /// The input has all bytes until the client stops sending, unparsed. No request follows.
+    case raw
 }
 
 /// Answers requests also with streams, and reads large bodies in parts.
 package struct APIExchangeHandler: Sendable {
-    /// Whether a request's body is passed on in parts and not collected first.
-    ///
-    /// The server asks when the head has arrived; the request's `body` is empty then.
-    package var streamsBody: (@Sendable (APIRequest) -> Bool)?
-    /// The input ends at once for requests whose body was collected.
+    /// The server asks when a head has arrived; nil collects every body.
+    package var bodyMode: (@Sendable (APIRequest) -> APIBodyMode)?
     package var answer: @Sendable (APIRequest, APIInput) async -> APIAnswer
 
     package init(
-        streamsBody: (@Sendable (APIRequest) -> Bool)? = nil,
+        bodyMode: (@Sendable (APIRequest) -> APIBodyMode)? = nil,
         answer: @escaping @Sendable (APIRequest, APIInput) async -> APIAnswer
     ) {
-        self.streamsBody = streamsBody
+        self.bodyMode = bodyMode
         self.answer = answer
     }
 
@@ -137,11 +144,8 @@ package final class APIInput: Sendable {
     }
 }
 
-/// Bytes to a client: the body of a streamed response, or a hijacked connection.
+/// Bytes to a client: the body of a streamed response, or a raw answer.
 package struct APIOutput: Sendable {
-    /// Maximum bytes per write; each write has the idle timeout.
-    private static let writeBytes = 256 << 10
-
     /// Writes the bytes and then calls the closure, with false if they were not sent.
     let send: @Sendable ([UInt8], @escaping @Sendable (Bool) -> Void) -> Void
     /// Closes the connection.
@@ -149,21 +153,17 @@ package struct APIOutput: Sendable {
 
     /// Sends the bytes at once, and returns when the system has taken them.
     ///
-    /// Throws: `APIConnectionLost` when the client disconnects, reads too slowly, or the task was
-    /// cancelled; the connection is closed then.
+    /// Throws: `APIConnectionLost` when the client disconnects or the task was cancelled; the
+    /// connection is closed then.
     package func write(_ bytes: [UInt8]) async throws(APIConnectionLost) {
-        var rest = bytes[...]
-        while !rest.isEmpty {
-            let part = Array(rest.prefix(Self.writeBytes))
-            rest = rest.dropFirst(part.count)
-            let isSent = await withTaskCancellationHandler {
-                await withCheckedContinuation { done in
-                    send(part) { done.resume(returning: $0) }
-                }
-            } onCancel: {
-                close()
+        if bytes.isEmpty { return }
+        let isSent = await withTaskCancellationHandler {
+            await withCheckedContinuation { done in
+                send(bytes) { done.resume(returning: $0) }
             }
-            if !isSent { throw APIConnectionLost() }
+        } onCancel: {
+            close()
         }
+        if !isSent { throw APIConnectionLost() }
     }
 }

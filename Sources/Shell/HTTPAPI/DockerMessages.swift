@@ -19,6 +19,7 @@ extension DockerRequest {
 extension APIResponse {
     /// `common`: headers that all replies have.
     package init(_ reply: DockerReply, common: [DockerReply.Header] = []) {
+        let common = common.filter { header in !reply.headers.contains { $0.name == header.name } }
         self.init(
             status: reply.status,
             contentType: reply.contentType,

@@ -1,8 +1,14 @@
 import NIOCore
 import NIOHTTP1
 
-/// Streamed responses and hijacked connections.
+/// Streamed responses and raw answers.
 extension HTTPConnection {
+    /// How long a stream may pause after its client has stopped sending.
+    ///
+    /// `nc` and `socat` stop sending and wait for the response. Behind ssh, that is also how a
+    /// client that has exited looks.
+    private static let halfClosedPause = TimeAmount.seconds(1)
+
     /// What the task of the current request may do with this connection, from any thread.
     func callbacks(_ context: ChannelHandlerContext) -> HTTPExchange.Callbacks {
         let me = NIOLoopBound((self, context), eventLoop: context.eventLoop)
@@ -26,10 +32,10 @@ extension HTTPConnection {
                     connection.end(isComplete, context)
                 }
             },
-            hijack: { contentType, taken in
+            beginRaw: { begun in
                 me.eventLoop.execute {
                     let (connection, context) = me.value
-                    connection.hijack(contentType, context, taken)
+                    begun(connection.beginRaw(context))
                 }
             },
             output: APIOutput(
@@ -60,8 +66,15 @@ extension HTTPConnection {
         for name in ["Content-Length", "Transfer-Encoding"] { out.headers.remove(name: name) }
         phase = .streaming(task)
         context.writeAndFlush(wrapOutboundOut(.head(out)), promise: nil)
-        if isInputClosed { task?.cancel() }
+        limitPause(context)
         return true
+    }
+
+    /// Cancels the stream of a client that has stopped sending, unless it goes on soon.
+    func limitPause(_ context: ChannelHandlerContext) {
+        guard isInputClosed, case .streaming(let task) = phase else { return }
+        timer?.cancel()
+        timer = context.eventLoop.scheduleTask(in: Self.halfClosedPause) { task?.cancel() }
     }
 
     private func stream(
@@ -74,7 +87,9 @@ extension HTTPConnection {
             return
         }
         let part = HTTPServerResponsePart.body(.byteBuffer(ByteBuffer(bytes: bytes)))
-        context.writeAndFlush(wrapOutboundOut(part)).whenComplete { result in
+        timer?.cancel()
+        context.writeAndFlush(wrapOutboundOut(part)).assumeIsolated().whenComplete { result in
+            self.limitPause(context)
             if case .success = result { done(true) } else { done(false) }
         }
     }
@@ -84,51 +99,15 @@ extension HTTPConnection {
         if isComplete { finish(context) } else { context.close(promise: nil) }
     }
 
-    /// Answers 101 and replaces this handler by one for plain bytes.
-    private func hijack(
-        _ contentType: String,
-        _ context: ChannelHandlerContext,
-        _ taken: @escaping @Sendable (HTTPExchange.Hijacked?) -> Void
-    ) {
-        guard case .answering(let head, let task) = phase else {
-            taken(nil)
-            return
-        }
-        // NIO's parser stops after the request only with both headers.
-        let isUpgrade = head.headers[canonicalForm: "Connection"].contains {
-            $0.lowercased() == "upgrade"
-        }
-        guard isUpgrade, let wanted = head.headers[canonicalForm: "Upgrade"].first else {
-            send(.failure(400, "this request needs the headers Connection and Upgrade"), context)
-            taken(nil)
-            return
-        }
-        phase = .closing
-        timer?.cancel()
+    private func beginRaw(_ context: ChannelHandlerContext) -> APIOutput? {
+        guard case .answering(_, let task) = phase else { return nil }
+        phase = .raw(task)
         let channel = context.channel
-        let input = ReadGate.input(for: channel)
-        if isInputClosed { input.finish() }
-        let stream = HijackedConnection(input: input, task: task)
-        codec.replace(self, by: stream, in: channel).whenComplete { result in
-            guard case .success = result, channel.isActive else {
-                task?.cancel()
-                taken(nil)
-                return
-            }
-            var text = "HTTP/1.1 101 UPGRADED\r\n"
-            if contentType != "" { text += "Content-Type: \(contentType)\r\n" }
-            text += "Connection: Upgrade\r\nUpgrade: \(wanted)\r\n\r\n"
-            channel.writeAndFlush(ByteBuffer(string: text), promise: nil)
-            let output = APIOutput(
-                send: { bytes, done in
-                    channel.writeAndFlush(ByteBuffer(bytes: bytes)).whenComplete { result in
-                        if case .success = result { done(true) } else { done(false) }
-                    }
-                },
-                close: { channel.close(promise: nil) }
-            )
-            taken(HTTPExchange.Hijacked(input: input, output: output))
-        }
+        let bound = NIOLoopBound(rawSwitch, eventLoop: context.eventLoop)
+        return APIOutput(
+            send: { bytes, done in bound.eventLoop.execute { bound.value.send(bytes, done) } },
+            close: { channel.close(promise: nil) }
+        )
     }
 
     func pass(_ part: HTTPServerRequestPart, to upload: APIInput) {

@@ -5,13 +5,13 @@ import NIOHTTP1
 ///
 ///     idle ──head──▶ receiving ──end──▶ answering ──written──▶ idle
 ///       │                │                 │  └─▶ streaming ─▶ idle or closing
-///       │                │                 └─ 101 ─▶ HijackedConnection
+///       │                │                 └─▶ raw, until either side closes
 ///       └── garbage, too slow, too large, stop ────────────────▶ closing
 ///
 /// A body that the handler reads in parts arrives in `answering` and `streaming`. NIO's pipeline
 /// handler in front of this one delays a pipelined request until the previous response has been
 /// written. In `closing` all further input is dropped.
-final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler {
+final class HTTPConnection: ChannelDuplexHandler {
     typealias InboundIn = HTTPServerRequestPart
     typealias OutboundIn = HTTPServerResponsePart
     typealias OutboundOut = HTTPServerResponsePart
@@ -28,11 +28,13 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler {
         case answering(HTTPRequestHead, Task<Void, Never>?)
         /// The head of a streamed response was sent.
         case streaming(Task<Void, Never>?)
+        /// The handler writes bytes without HTTP.
+        case raw(Task<Void, Never>?)
         case closing
     }
 
     private let limits: APILimits
-    let codec: HTTPCodec
+    let rawSwitch: RawSwitch
     private let handler: APIExchangeHandler
     private let tasks: HTTPTasks
     var phase = Phase.idle
@@ -47,12 +49,12 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler {
 
     init(
         _ limits: APILimits,
-        codec: HTTPCodec,
+        rawSwitch: RawSwitch,
         handler: APIExchangeHandler,
         tasks: HTTPTasks
     ) {
         self.limits = limits
-        self.codec = codec
+        self.rawSwitch = rawSwitch
         self.handler = handler
         self.tasks = tasks
     }
@@ -66,7 +68,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler {
 
     func channelInactive(context: ChannelHandlerContext) {
         switch phase {
-        case .answering(_, let task), .streaming(let task): task?.cancel()
+        case .answering(_, let task), .streaming(let task), .raw(let task): task?.cancel()
         case .idle, .receiving, .closing: break
         }
         upload?.breakOff()
@@ -77,6 +79,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         let part = unwrapInboundIn(data)
+        if case .end = part { rawSwitch.isInBody = false } else { rawSwitch.isInBody = true }
         if let upload {
             pass(part, to: upload)
             return
@@ -120,11 +123,11 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler {
         case is Stop, ChannelEvent.inputClosed:
             isInputClosed = isInputClosed || !(event is Stop)
             switch phase {
-            case .idle, .receiving: context.close(promise: nil)
+            case .idle, .receiving, .raw: context.close(promise: nil)
             case .answering: closeAfterResponse = true
-            case .streaming(let task):
+            case .streaming:
                 closeAfterResponse = true
-                if isInputClosed { task?.cancel() }
+                limitPause(context)
             case .closing: break
             }
         case is ReadGate.Opening: if gate.open() { context.read() }
@@ -137,7 +140,12 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler {
         closeAfterResponse =
             !head.isKeepAlive || head.method == .CONNECT || head.headers.contains(name: "Upgrade")
         phase = .receiving(head, body: ByteBuffer(), since: .now())
-        let isStreamed = isBodyStreamed(head)
+        let mode = handler.bodyMode.flatMap { request(head, ByteBuffer()).map($0) } ?? .collected
+        if mode == .raw { return divert(head, context) }
+        let hasBody =
+            head.headers.contains(name: "Transfer-Encoding")
+            || head.headers.first(name: "Content-Length") ?? "0" != "0"
+        let isStreamed = mode == .streamed && hasBody
         if !isStreamed, let text = head.headers.first(name: "Content-Length"),
             let bytes = Int(text), bytes > limits.bodyBytesMax
         {
@@ -162,14 +170,13 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler {
         }
     }
 
-    /// Whether the handler reads the body of this request in parts.
-    private func isBodyStreamed(_ head: HTTPRequestHead) -> Bool {
-        guard let streamsBody = handler.streamsBody,
-            head.headers.contains(name: "Transfer-Encoding")
-                || head.headers.first(name: "Content-Length") ?? "0" != "0",
-            let request = request(head, ByteBuffer())
-        else { return false }
-        return streamsBody(request)
+    /// Gives the handler all bytes that follow the head.
+    private func divert(_ head: HTTPRequestHead, _ context: ChannelHandlerContext) {
+        guard let input = rawSwitch.divert() else {
+            return refuse(context, .failure(400, "this request cannot be pipelined"))
+        }
+        closeAfterResponse = true
+        post(head, ByteBuffer(), input, context)
     }
 
     private func request(_ head: HTTPRequestHead, _ body: ByteBuffer) -> APIRequest? {
@@ -180,6 +187,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler {
         )
         request?.isHead = head.method == .HEAD
         request?.peer = peer
+        request?.sentTarget = head.uri
         request?.headers = head.headers.map { APIHeader($0.name, $0.value) }
         return request
     }

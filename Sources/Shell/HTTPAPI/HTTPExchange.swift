@@ -8,17 +8,10 @@ struct HTTPExchange: Sendable {
         var begin: @Sendable (APIResponse, @escaping @Sendable (Bool) -> Void) -> Void
         /// Ends a streamed response, completely or not.
         var end: @Sendable (_ isComplete: Bool) -> Void
-        /// Sends a 101; the closure gets nil if the connection cannot be taken.
-        var hijack:
-            @Sendable (_ contentType: String, @escaping @Sendable (Hijacked?) -> Void) -> Void
+        /// Leaves HTTP; the closure gets nil if the connection is closed.
+        var beginRaw: @Sendable (@escaping @Sendable (APIOutput?) -> Void) -> Void
         /// For the body of a streamed response.
         var output: APIOutput
-    }
-
-    /// Both directions of a connection after a 101.
-    struct Hijacked: Sendable {
-        let input: APIInput
-        let output: APIOutput
     }
 
     let request: APIRequest
@@ -31,7 +24,7 @@ struct HTTPExchange: Sendable {
         switch await handler.answer(request, input) {
         case .whole(let response): callbacks.respond(response)
         case .stream(let head, let write): await stream(head, write)
-        case .hijack(let contentType, let talk): await hijack(contentType, talk)
+        case .raw(let write): await raw(write)
         }
     }
 
@@ -51,16 +44,13 @@ struct HTTPExchange: Sendable {
         }
     }
 
-    private func hijack(
-        _ contentType: String,
-        _ talk: @Sendable (APIInput, APIOutput) async throws -> Void
-    ) async {
-        let connection = await withCheckedContinuation { taken in
-            callbacks.hijack(contentType) { taken.resume(returning: $0) }
+    private func raw(_ write: @Sendable (APIOutput) async throws -> Void) async {
+        let output = await withCheckedContinuation { begun in
+            callbacks.beginRaw { begun.resume(returning: $0) }
         }
-        guard let connection else { return }
+        guard let output else { return }
         // The bytes before an error were sent, and the connection is closed in any case.
-        try? await talk(connection.input, connection.output)
-        connection.output.close()
+        try? await write(output)
+        output.close()
     }
 }

@@ -1,4 +1,5 @@
 import FoundationEssentials
+import Glibc
 import NIOCore
 import NIOPosix
 
@@ -30,10 +31,16 @@ enum SocketFile {
             }
             return
         }
-        guard present[.type] as? FileAttributeType == .typeSocket else {
+        let type = present[.type] as? FileAttributeType
+        // dockerd creates a directory when a container mounts the socket while it is missing.
+        let isPlaceholder =
+            type == .typeDirectory && (try? files.contentsOfDirectory(atPath: path)) == []
+        guard type == .typeSocket || isPlaceholder else {
             throw .notASocket(path: path)
         }
-        if await isServed(path, threads: threads) { throw .alreadyServed(path: path) }
+        if !isPlaceholder, await isServed(path, threads: threads) {
+            throw .alreadyServed(path: path)
+        }
         do {
             try files.removeItem(atPath: path)
         } catch {
@@ -62,19 +69,29 @@ enum SocketFile {
         }
     }
 
-    /// Sets mode 0660.
+    /// Sets mode 0660 and the group; returns a notice if that cannot be set.
     ///
     /// Throws: `.cannotRestrict`.
-    static func restrict(_ path: String) throws(APIServerError) {
+    static func restrict(
+        _ path: String,
+        to group: String?
+    ) throws(APIServerError) -> APIServer.Notice? {
         do {
             try FileManager.default.setAttributes([.posixPermissions: 0o660], ofItemAtPath: path)
         } catch {
             throw .cannotRestrict(path: path, cause: "\(error)")
         }
+        let notice = group.flatMap { give(path, to: $0) }
+        if group == nil || notice != nil {
+            // A file that outlives the daemon may have the group of an earlier configuration.
+            let own: [FileAttributeKey: Any] = [.groupOwnerAccountID: UInt(getegid())]
+            try? FileManager.default.setAttributes(own, ofItemAtPath: path)
+        }
+        return notice
     }
 
     /// Sets the file's group; returns a notice on failure.
-    static func give(_ path: String, to group: String) -> APIServer.Notice? {
+    private static func give(_ path: String, to group: String) -> APIServer.Notice? {
         let files = FileManager.default
         func owner() -> String? {
             (try? files.attributesOfItem(atPath: path))?[.groupOwnerAccountName] as? String

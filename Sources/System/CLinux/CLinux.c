@@ -12,15 +12,18 @@
 #include <net/if.h>
 #include <netinet/in.h>
 #include <sched.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <pthread.h>
 #include <sys/epoll.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
+#include <sys/mount.h>
 #include <sys/eventfd.h>
 #include <sys/random.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/un.h>
 #include <sys/vfs.h>
@@ -386,6 +389,47 @@ long waggle_random(void *buffer, size_t length) {
 
 int waggle_enter_network_namespace(int descriptor) {
     return setns(descriptor, CLONE_NEWNET) == 0 ? 0 : -errno;
+}
+
+// Unmounts `target` if it is a deleted socket; `descriptors` is this process's /proc/self/fd.
+static int unmount_deleted_socket(int descriptors, int root, const char *target) {
+    int old = openat(root, target, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+    if (old < 0) return -errno;
+    // The container can change the path at any time, so the descriptor is checked and unmounted.
+    char name[16];
+    snprintf(name, sizeof name, "%d", old);
+    struct stat status;
+    int result = 0;
+    if (fstat(old, &status) != 0) {
+        result = -errno;
+    } else if (!S_ISSOCK(status.st_mode) || status.st_nlink != 0) {
+        result = -ENOTSOCK;
+    } else if (fchdir(descriptors) != 0 || umount2(name, MNT_DETACH) != 0) {
+        result = -errno;
+    }
+    close(old);
+    return result;
+}
+
+int waggle_replace_socket_mount(const char *source, int namespace, int root, const char *target,
+                                int is_read_only) {
+    int descriptors = open("/proc/self/fd", O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (descriptors < 0) return -errno;
+    struct mount_attr attributes = {
+        .attr_set = is_read_only ? MOUNT_ATTR_RDONLY : 0,
+        .propagation = MS_PRIVATE,
+    };
+    int tree = open_tree(AT_FDCWD, source, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+    int is_inside = tree >= 0
+        && mount_setattr(tree, "", AT_EMPTY_PATH, &attributes, sizeof attributes) == 0
+        && unshare(CLONE_FS) == 0 && setns(namespace, CLONE_NEWNS) == 0;
+    int result = is_inside ? unmount_deleted_socket(descriptors, root, target) : -errno;
+    if (result == 0 && move_mount(tree, "", root, target, MOVE_MOUNT_F_EMPTY_PATH) != 0) {
+        result = -errno;
+    }
+    if (tree >= 0) close(tree);
+    close(descriptors);
+    return result;
 }
 
 int waggle_namespace_of(int socket) {

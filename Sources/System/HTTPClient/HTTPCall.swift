@@ -8,15 +8,20 @@ package final class HTTPCall: Sendable {
     private let channel: any Channel
     private let inbox: ReplyInbox
 
+    /// Whether bytes are sent and received without HTTP.
+    private let isRaw: Bool
+
+    /// A connection for plain bytes.
+    init(raw channel: any Channel) async throws(HTTPClientError) {
+        self.channel = channel
+        isRaw = true
+        inbox = try await Self.inbox(of: channel) { try $0.handler(type: BytesHandler.self).inbox }
+    }
+
     init(_ channel: any Channel, _ request: HTTPRequest) async throws(HTTPClientError) {
         self.channel = channel
-        do {
-            inbox = try await channel.eventLoop.submit {
-                try channel.pipeline.syncOperations.handler(type: ReplyHandler.self).inbox
-            }.get()
-        } catch {
-            throw .broken(cause: "\(error)")
-        }
+        isRaw = false
+        inbox = try await Self.inbox(of: channel) { try $0.handler(type: ReplyHandler.self).inbox }
         let head = Self.head(of: request)
         // A server that refuses a body closes the connection early, and its reply still counts.
         channel.write(HTTPClientRequestPart.head(head), promise: nil)
@@ -32,24 +37,32 @@ package final class HTTPCall: Sendable {
 
     deinit { channel.close(promise: nil) }
 
+    private static func inbox(
+        of channel: any Channel,
+        _ find: @escaping @Sendable (ChannelPipeline.SynchronousOperations) throws -> ReplyInbox
+    ) async throws(HTTPClientError) -> ReplyInbox {
+        do {
+            return try await channel.eventLoop.submit { try find(channel.pipeline.syncOperations) }
+                .get()
+        } catch {
+            throw .broken(cause: "\(error)")
+        }
+    }
+
     static func head(
         of request: HTTPRequest,
         keepsConnection: Bool = false
     ) -> HTTPRequestHead {
         var headers = HTTPHeaders([("Host", "waggle")])
         for header in request.headers { headers.add(name: header.name, value: header.value) }
-        if request.isUpgrade {
-            headers.add(name: "Connection", value: "Upgrade")
-            headers.add(name: "Upgrade", value: "tcp")
-        } else if !keepsConnection {
-            headers.add(name: "Connection", value: "close")
-        }
+        if !keepsConnection { headers.add(name: "Connection", value: "close") }
         switch request.body {
         case .whole(let bytes):
             if !bytes.isEmpty || request.method != "GET" && request.method != "HEAD" {
                 headers.add(name: "Content-Length", value: String(bytes.count))
             }
-        case .streamed: headers.add(name: "Transfer-Encoding", value: "chunked")
+        case .streamed(let length?): headers.add(name: "Content-Length", value: String(length))
+        case .streamed(nil): headers.add(name: "Transfer-Encoding", value: "chunked")
         }
         return HTTPRequestHead(
             version: .http1_1,
@@ -64,26 +77,26 @@ package final class HTTPCall: Sendable {
         try await wait { $0.awaitHead() }
     }
 
-    /// What has arrived of the body, or of the bytes after an upgrade, since the last call; nil at its
+    /// What has arrived of the body, or of the plain bytes, since the last call; nil at its
     /// end.
     package func next() async throws(HTTPClientError) -> [UInt8]? {
         try await wait { $0.awaitParts() }.map { Array($0.readableBytesView) }
     }
 
-    /// Sends a part of a streamed body, or bytes after an upgrade, once there is room for it.
+    /// Sends a part of a streamed body, or plain bytes, once there is room for it.
     package func write(_ bytes: [UInt8]) async throws(HTTPClientError) {
         let buffer = ByteBuffer(bytes: bytes)
-        try await send { channel, isUpgraded in
-            isUpgraded
+        try await send { channel, isRaw in
+            isRaw
                 ? channel.writeAndFlush(buffer)
                 : channel.writeAndFlush(HTTPClientRequestPart.body(.byteBuffer(buffer)))
         }
     }
 
-    /// Ends a streamed body; after an upgrade, closes the sending side only.
+    /// Ends a streamed body; with plain bytes, closes the sending side only.
     package func finish() async throws(HTTPClientError) {
-        try await send { channel, isUpgraded in
-            isUpgraded
+        try await send { channel, isRaw in
+            isRaw
                 ? channel.close(mode: .output)
                 : channel.writeAndFlush(HTTPClientRequestPart.end(nil))
         }
@@ -117,10 +130,10 @@ package final class HTTPCall: Sendable {
         _ body: @escaping @Sendable (any Channel, Bool) -> EventLoopFuture<Void>
     ) async throws(HTTPClientError) {
         let channel = channel
-        let inbox = inbox
+        let isRaw = isRaw
         do {
             try await withTaskCancellationHandler {
-                try await channel.eventLoop.flatSubmit { body(channel, inbox.isUpgraded) }.get()
+                try await channel.eventLoop.flatSubmit { body(channel, isRaw) }.get()
             } onCancel: {
                 channel.close(promise: nil)
             }

@@ -88,6 +88,14 @@ package struct HTTPClient: Sendable {
         return try await HTTPCall(channel, request)
     }
 
+    /// Opens a connection on which the caller sends and receives plain bytes.
+    package func connectRaw() async throws(HTTPClientError) -> HTTPCall {
+        let channel = try await connect(readsAlways: false) { channel in
+            try channel.pipeline.syncOperations.addHandler(BytesHandler(ReplyInbox(channel)))
+        }
+        return try await HTTPCall(raw: channel)
+    }
+
     private func connectForReplies() async throws(HTTPClientError) -> any Channel {
         let limits = limits
         return try await connect(readsAlways: true) { channel in
@@ -106,6 +114,11 @@ package struct HTTPClient: Sendable {
         let bootstrap = ClientBootstrap(group: Self.threads)
             .connectTimeout(.milliseconds(limits.connectMilliseconds))
             .channelOption(.autoRead, value: readsAlways)
+            // One read takes all that a socket holds, so that an image is passed on in few parts.
+            .channelOption(
+                .recvAllocator,
+                value: AdaptiveRecvByteBufferAllocator(minimum: 64, initial: 2048, maximum: 1 << 18)
+            )
             .channelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture { try prepare(channel) }
             }

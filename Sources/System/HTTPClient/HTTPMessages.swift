@@ -16,8 +16,9 @@ package struct HTTPRequest: Hashable, Sendable {
     /// How the server learns where the body ends.
     package enum Body: Hashable, Sendable {
         case whole([UInt8])
-        /// The parts follow by `HTTPCall.write`, until `HTTPCall.finish`.
-        case streamed
+        /// The parts follow by `HTTPCall.write`, until `HTTPCall.finish`; in chunks if their
+        /// length is unknown.
+        case streamed(length: Int?)
     }
 
     package var method: String
@@ -26,21 +27,17 @@ package struct HTTPRequest: Hashable, Sendable {
     /// Without Host, Connection, and the headers that describe the body's length.
     package var headers: [HTTPHeader]
     package var body: Body
-    /// Whether the connection carries plain bytes in both directions after the reply's head.
-    package var isUpgrade: Bool
 
     package init(
         _ method: String,
         _ target: String,
         headers: [HTTPHeader] = [],
-        body: Body = .whole([]),
-        isUpgrade: Bool = false
+        body: Body = .whole([])
     ) {
         self.method = method
         self.target = target
         self.headers = headers
         self.body = body
-        self.isUpgrade = isUpgrade
     }
 }
 

@@ -1,34 +1,19 @@
 import NIOCore
 import NIOHTTP1
 
-/// Passes the parts of a reply to its inbox, and lets plain bytes through after an upgrade.
-final class ReplyHandler: ChannelInboundHandler, RemovableChannelHandler {
+/// Passes the parts of a reply to its inbox.
+final class ReplyHandler: ChannelInboundHandler {
     typealias InboundIn = HTTPClientResponsePart
 
     let inbox: ReplyInbox
-    private let encoder: HTTPRequestEncoder
-    private let decoder: ByteToMessageHandler<HTTPResponseDecoder>
-    /// The head of a reply that ends HTTP on this connection.
-    private var upgrade: HTTPReplyHead?
 
-    private init(
-        _ inbox: ReplyInbox,
-        _ encoder: HTTPRequestEncoder,
-        _ decoder: ByteToMessageHandler<HTTPResponseDecoder>
-    ) {
-        self.inbox = inbox
-        self.encoder = encoder
-        self.decoder = decoder
-    }
+    private init(_ inbox: ReplyInbox) { self.inbox = inbox }
 
     static func install(on channel: any Channel, headBytesMax: Int) throws {
-        let encoder = HTTPRequestEncoder()
-        let decoder = decoder(headBytesMax: headBytesMax)
-        let handler = ReplyHandler(ReplyInbox(channel), encoder, decoder)
-        let pipeline = channel.pipeline.syncOperations
-        try pipeline.addHandler(encoder)
-        try pipeline.addHandler(decoder)
-        try pipeline.addHandler(handler)
+        try channel.pipeline.syncOperations.addHandlers([
+            HTTPRequestEncoder(), decoder(headBytesMax: headBytesMax),
+            ReplyHandler(ReplyInbox(channel)),
+        ])
     }
 
     static func decoder(headBytesMax: Int) -> ByteToMessageHandler<HTTPResponseDecoder> {
@@ -36,44 +21,17 @@ final class ReplyHandler: ChannelInboundHandler, RemovableChannelHandler {
         limits.maxHeaderFieldSize = headBytesMax
         limits.maxHeaderListSize = headBytesMax
         limits.maxHeaderFieldCount = 256
-        return ByteToMessageHandler(
-            HTTPResponseDecoder(leftOverBytesStrategy: .forwardBytes, limitConfiguration: limits)
-        )
+        return ByteToMessageHandler(HTTPResponseDecoder(limitConfiguration: limits))
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         switch unwrapInboundIn(data) {
-        case .head(let head):
-            let reply = HTTPReplyHead(head)
-            if head.status == .switchingProtocols {
-                upgrade = reply
-            } else {
-                inbox.receive(reply, isUpgraded: false)
-            }
+        case .head(let head): inbox.receive(HTTPReplyHead(head))
         case .body(let part): inbox.receive(part)
         case .end:
-            if let upgrade {
-                endHTTP(context)
-                inbox.receive(upgrade, isUpgraded: true)
-            } else {
-                inbox.finish()
-                context.close(promise: nil)
-            }
-        }
-    }
-
-    /// Takes HTTP out of the pipeline; bytes that came with the head follow as plain ones.
-    private func endHTTP(_ context: ChannelHandlerContext) {
-        let pipeline = context.pipeline.syncOperations
-        do {
-            try pipeline.addHandler(BytesHandler(inbox))
-        } catch {
-            inbox.fail(.broken(cause: "\(error)"))
+            inbox.finish()
             context.close(promise: nil)
         }
-        pipeline.removeHandler(encoder, promise: nil)
-        pipeline.removeHandler(decoder, promise: nil)
-        pipeline.removeHandler(self, promise: nil)
     }
 
     func channelReadComplete(context: ChannelHandlerContext) {
@@ -91,11 +49,11 @@ final class ReplyHandler: ChannelInboundHandler, RemovableChannelHandler {
     }
 }
 
-/// Passes the bytes after an upgrade to the inbox.
-private final class BytesHandler: ChannelInboundHandler {
+/// Passes plain bytes to the inbox.
+final class BytesHandler: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 
-    private let inbox: ReplyInbox
+    let inbox: ReplyInbox
 
     init(_ inbox: ReplyInbox) { self.inbox = inbox }
 

@@ -12,7 +12,6 @@ final class ReplyInbox: @unchecked Sendable {
     private var end: Result<Void, HTTPClientError>?
     private var headPromise: EventLoopPromise<HTTPReplyHead>?
     private var partPromise: EventLoopPromise<ByteBuffer?>?
-    private(set) var isUpgraded = false
 
     init(_ channel: any Channel) {
         self.channel = channel
@@ -50,9 +49,8 @@ final class ReplyInbox: @unchecked Sendable {
         return promise.futureResult
     }
 
-    func receive(_ head: HTTPReplyHead, isUpgraded: Bool) {
+    func receive(_ head: HTTPReplyHead) {
         self.head = head
-        self.isUpgraded = isUpgraded
         headPromise?.succeed(head)
         headPromise = nil
     }

@@ -45,3 +45,21 @@ package struct FileIdentity: Hashable, Sendable {
         inode = UInt64(status.st_ino)
     }
 }
+
+/// The owner and permissions of the file that a path leads to.
+package struct FileAccess: Hashable, Sendable {
+    package let user: UInt32
+    package let group: UInt32
+    /// Such as `0o660`.
+    package let mode: UInt32
+    package let isSocket: Bool
+
+    package init(path: String) throws(SystemError) {
+        var status = stat()
+        if unsafe stat(path, &status) != 0 { throw .last("stat \(path)") }
+        user = status.st_uid
+        group = status.st_gid
+        mode = status.st_mode & 0o777
+        isSocket = status.st_mode & S_IFMT == S_IFSOCK
+    }
+}

@@ -21,6 +21,27 @@ package final class InheritedSocket: Sendable {
         descriptor.withLock { $0.take() }
     }
 
+    /// The path of a listening unix socket; nil for any other socket.
+    package var listeningPath: String? {
+        var isListening: Int32 = 0
+        var length = socklen_t(MemoryLayout<Int32>.size)
+        guard unsafe getsockopt(raw, SOL_SOCKET, SO_ACCEPTCONN, &isListening, &length) == 0,
+            isListening != 0
+        else { return nil }
+        var address = sockaddr_un()
+        length = socklen_t(MemoryLayout<sockaddr_un>.size)
+        let code = unsafe withUnsafeMutablePointer(to: &address) { pointer in
+            unsafe pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
+                unsafe getsockname(raw, $0, &length)
+            }
+        }
+        guard code == 0, Int32(address.sun_family) == AF_UNIX else { return nil }
+        let path = unsafe withUnsafeBytes(of: address.sun_path) { bytes in
+            unsafe String(decoding: bytes.prefix { $0 != 0 }, as: UTF8.self)
+        }
+        return path.isEmpty ? nil : path
+    }
+
     /// Closes the socket unless it was taken, even if other references to this object exist.
     package func close() {
         _ = take()

@@ -86,6 +86,15 @@ package enum ProcessWatch {
         return Descriptor(owning: raw)
     }
 
+    /// Kills a process if it runs this program; a reused pid belongs to another one.
+    package static func kill(pid: Int32, running program: String) {
+        let line = try? TextFile.bytes(path: "/proc/\(pid)/cmdline", bytesMax: 1 << 20)
+        guard pid > 0, line?.prefix(while: { $0 != 0 }).elementsEqual(program.utf8) == true else {
+            return
+        }
+        Glibc.kill(pid, SIGKILL)
+    }
+
     /// Clock ticks after boot at which the process started (proc(5), field 22 of `stat`).
     package static func startTime(pid: Int32) throws(SystemError) -> UInt64 {
         let text = try TextFile.read(path: "/proc/\(pid)/stat", bytesMax: 4096)

@@ -138,6 +138,7 @@ extension Mount.TmpfsOptions {
         var out = ObjectWriter()
         out.add(ifAny: "SizeBytes", bytes)
         out.add(ifAny: "Mode", mode)
+        out.add(ifAny: "Options", try? JSONValue(parsing: options))
         return out.value
     }
 }

@@ -26,6 +26,18 @@ package enum DockerAPI {
         }
     }
 
+    /// Whether `answer` may have a part in a request with this path, which has no version.
+    ///
+    /// All other requests go to the container engine, whatever the state of the swarm.
+    package static func concernsSwarm(_ path: some Collection<String>) -> Bool {
+        routes.contains(path.first ?? "") || path.elementsEqual(["containers", "json"])
+    }
+
+    private static let routes: Set = [
+        "_ping", "configs", "events", "info", "networks", "nodes", "secrets", "services", "swarm",
+        "tasks", "version",
+    ]
+
     /// Headers of every response.
     package static func headers(_ node: DockerNode) -> [DockerReply.Header] {
         [
@@ -50,7 +62,6 @@ extension DockerCall {
         case "networks": try networks()
         case "secrets": try FileRoutes(call: self, kind: .secret).answer()
         case "configs": try FileRoutes(call: self, kind: .config).answer()
-        case "distribution": distribution()
         case "events" where rest.isEmpty && node.membership == .manager:
             .events(try EventRequest(request))
         case "containers" where request.method == "GET" && rest == ["json"]:

@@ -26,7 +26,7 @@ extension DockerCall {
                 Self.reply($0, or: DockerReply(status: 204))
             }
         case ("POST", let name?, 2) where isManager:
-            if (try? findNetwork(name)) != nil {
+            if (try? findNetwork(name))?.spec.isPredefined == false {
                 throw DockerFault(
                     501,
                     "a container joins a swarm's network only when it is created, and no other "
@@ -144,18 +144,12 @@ extension DockerCall {
     }
 
     private func pruneNetworks() throws(DockerFault) -> DockerAnswer {
-        let filters = try Filters(request, allowed: ["label", "label!", "until"])
-        let latest = try filters.values("until").map(pruningLimit).min()
-        let unwanted = filters.values("label!")
-        let networks = state.allNetworks.filter { network in
-            let labels = network.spec.annotations.labels
-            guard network.isListed, !network.spec.isIngress, isUnused(network),
-                filters.admits(labels: labels),
-                unwanted.isEmpty || !filters.admits(labels: labels, key: "label!")
-            else { return false }
-            return latest.map { network.meta.createdAt < $0 } ?? true
+        let filter = try PruneFilter(request, at: seed.time)
+        // Without a leader, only the engine's networks are pruned, as in Docker.
+        let networks = (node.hasLeader ? state.allNetworks : []).filter { network in
+            network.isListed && !network.spec.isIngress && isUnused(network)
+                && filter.admits(network.spec.annotations.labels, created: network.meta.createdAt)
         }
-        if !networks.isEmpty { try node.checkWriter() }
         let names = networks.map(\.name)
         return .merge(
             EngineMerge(
@@ -169,15 +163,6 @@ extension DockerCall {
                 return .json(["NetworksDeleted": all.isEmpty ? .null : .array(all)])
             }
         )
-    }
-
-    /// A time, or a duration before now, such as `24h`.
-    private func pruningLimit(_ text: String) throws(DockerFault) -> Timestamp {
-        if let time = ClientTime.timestamp(text) { return time }
-        guard let age = ClientTime.duration(text) else {
-            throw DockerFault(400, "invalid filter 'until=\(text)'")
-        }
-        return seed.time.advanced(by: .zero - age)
     }
 
     private func isUnused(_ network: Network) -> Bool {

@@ -77,7 +77,7 @@ extension DockerCall {
         let old = try findService(name)
         let updated = DockerReply.json(["Warnings": .null])
         switch request.parameter("rollback") ?? "" {
-        case "": break
+        case "", "none": break
         case "previous":
             return .propose([.rollBackService(old.id, version)]) { Self.reply($0, or: updated) }
         case let other: throw DockerFault(500, "unrecognized rollback option \(other)")

@@ -1,7 +1,7 @@
 import JSONWire
 import SwarmCore
 
-/// `/_ping`, `/version`, `/info`, `/distribution` and the list of containers.
+/// `/_ping`, `/version` and `/info`.
 extension DockerCall {
     func ping() -> DockerAnswer {
         var reply = DockerReply(.text("OK"))
@@ -9,6 +9,7 @@ extension DockerCall {
             .init("Cache-Control", "no-cache, no-store, must-revalidate"),
             .init("Pragma", "no-cache"), .init("Swarm", pingState),
         ]
+        reply.headers += node.machine.engineHeaders
         return .reply(reply)
     }
 
@@ -22,33 +23,34 @@ extension DockerCall {
         }
     }
 
+    /// The engine's answer, with this node's range of API versions and its own component.
     func version() -> DockerAnswer {
         let machine = node.machine
-        let details: [(String, String)] = [
-            ("ApiVersion", "\(DockerVersion.newest)"), ("Arch", machine.architecture),
-            ("Experimental", "false"), ("KernelVersion", machine.kernel),
-            ("MinAPIVersion", "\(DockerVersion.oldest)"), ("Os", "linux"),
-        ]
-        var components: [JSONValue] = [
-            [
-                "Name": "Engine", "Version": .string(machine.version),
-                "Details": .object(details.map { JSONMember($0.0, .string($0.1)) }),
-            ]
-        ]
-        if machine.engineVersion != "" {
-            components.append([
-                "Name": "Container engine", "Version": .string(machine.engineVersion),
-                "Details": [:],
-            ])
-        }
-        return .reply(
-            .json([
-                "Platform": ["Name": "Waggle"], "Components": .array(components),
-                "Version": .string(machine.version),
-                "ApiVersion": .string("\(DockerVersion.newest)"),
-                "MinAPIVersion": .string("\(DockerVersion.oldest)"), "Os": "linux",
-                "Arch": .string(machine.architecture), "KernelVersion": .string(machine.kernel),
-            ])
+        return .merge(
+            EngineMerge(patience: .seconds(3), commands: []) { engine, _ in
+                var version =
+                    engine.flatMap { $0.status == 200 ? $0.json : nil } ?? machine.versions
+                var components = version["Components"]?.arrayValue ?? []
+                for (key, value) in [
+                    ("ApiVersion", DockerVersion.newest), ("MinAPIVersion", .oldest),
+                ] {
+                    version[key] = .string("\(value)")
+                    if let place = components.firstIndex(where: { $0["Name"] == "Engine" }) {
+                        components[place]["Details"]?[key] = .string("\(value)")
+                    }
+                }
+                let own = [
+                    ("Container engine", machine.engineVersion), ("Waggle", machine.version),
+                ]
+                for (name, number) in own where number != "" {
+                    components.append([
+                        "Name": .string(name), "Version": .string(number), "Details": [:],
+                    ])
+                }
+                version["Components"] = .array(components)
+                version["Platform"] = ["Name": "Waggle"]
+                return .json(version)
+            }
         )
     }
 
@@ -121,9 +123,9 @@ extension DockerCall {
     }
 
     private var warnings: [String] {
-        let problem = node.machine.engineProblem
+        let problem = node.taskProblem == "" ? node.machine.engineProblem : node.taskProblem
         return (problem == "" ? [] : ["WARNING: This node runs no tasks: \(problem)"])
-            + managerWarnings
+            + node.networkWarnings.map { "WARNING: \($0)" } + managerWarnings
     }
 
     private var managerWarnings: [String] {
@@ -144,28 +146,22 @@ extension DockerCall {
         }
         return []
     }
-
-    /// The digest of an image, asked from a registry by the engine.
-    ///
-    /// `docker service create` waits for the answer and goes on without it, and an engine that
-    /// cannot reach the registry needs 20 s to say so.
-    func distribution() -> DockerAnswer {
-        guard request.method == "GET", rest.count >= 2, rest.last == "json" else {
-            return .reply(.failure(.noPage))
-        }
-        let name = rest.dropLast().joined(separator: "/")
-        return .merge(
-            EngineMerge(patience: .seconds(3), commands: []) { engine, _ in
-                engine
-                    ?? .failure(
-                        DockerFault(503, "the registry of \(name) has not answered in time")
-                    )
-            }
-        )
-    }
 }
 
 extension DockerNode.Machine {
+    /// What `docker version` shows without a container engine.
+    fileprivate var versions: JSONValue {
+        let details: JSONValue = [
+            "Arch": .string(architecture), "Experimental": "false",
+            "KernelVersion": .string(kernel), "Os": "linux",
+        ]
+        return [
+            "Components": [["Name": "Engine", "Version": .string(version), "Details": details]],
+            "Version": .string(version), "Os": "linux", "Arch": .string(architecture),
+            "KernelVersion": .string(kernel),
+        ]
+    }
+
     /// What `docker info` shows without a container engine.
     fileprivate func json(at time: Timestamp) -> JSONValue {
         [

@@ -44,6 +44,8 @@ package struct DockerNode: Sendable {
         package var engineVersion = ""
         /// Why the container engine cannot be used.
         package var engineProblem = ""
+        /// Headers by which the engine tells clients of its features, such as `Builder-Version`.
+        package var engineHeaders: [DockerReply.Header] = []
 
         package init() {}
     }
@@ -51,6 +53,10 @@ package struct DockerNode: Sendable {
     package var membership = Membership.inactive
     /// Why this node hears no manager, or none takes it for one; empty if all is well.
     package var problem = ""
+    /// Why this member cannot run tasks; empty if it can.
+    package var taskProblem = ""
+    /// Faults of the node's networks that do not keep tasks from running.
+    package var networkWarnings: [String] = []
     package var id: NodeID?
     /// The address that other nodes use for this one, without a port.
     package var address = ""

@@ -8,6 +8,8 @@ package struct DockerRequest: Sendable {
     /// The decoded segments of the path after the version.
     package var path: [String]
     package var version: DockerVersion
+    /// Whether the path began with the version.
+    package private(set) var namesVersion = false
     package var query: [(name: String, value: String)]
     /// Such as `application/json`; empty if there is no such header.
     package var contentType: String
@@ -38,12 +40,17 @@ package struct DockerRequest: Sendable {
         else { return }
         try named.check()
         version = named
+        namesVersion = true
         self.path.removeFirst()
     }
 
-    /// The path for an engine that knows the API up to `newest`, with the version.
-    package func path(for newest: DockerVersion) -> [String] {
-        ["v\(min(version, newest))"] + path
+    /// What precedes the path for an engine that serves these versions, such as `/v1.41`.
+    ///
+    /// Empty if the client named none and the engine's newest will do: podman's own routes have
+    /// another kind of version.
+    package func prefix(for served: ClosedRange<DockerVersion>) -> String {
+        let nearest = min(max(version, served.lowerBound), served.upperBound)
+        return namesVersion || nearest < served.upperBound ? "/v\(nearest)" : ""
     }
 
     /// The value of a parameter; nil if it is absent.
@@ -104,10 +111,10 @@ package struct DockerVersion: Hashable, Comparable, Sendable, CustomStringConver
     package let major: UInt32
     package let minor: UInt32
 
-    package static let oldest = DockerVersion(major: 1, minor: 40)
-    package static let newest = DockerVersion(major: 1, minor: 50)
+    package static let oldest = DockerVersion(major: 1, minor: 24)
+    package static let newest = DockerVersion(major: 1, minor: 51)
 
-    init(major: UInt32, minor: UInt32) {
+    package init(major: UInt32, minor: UInt32) {
         self.major = major
         self.minor = minor
     }

@@ -48,6 +48,16 @@ struct Fields {
         try Self.checked { () throws(FieldError) in try object.strings(key) }
     }
 
+    /// Lists of texts, such as `[["exec"]]`; nil if there are none.
+    func textLists(_ key: String) throws(DockerFault) -> [[String]]? {
+        guard let value = object[key], value != .null, value != [] else { return nil }
+        let lists = value.arrayValue?.map { $0.arrayValue?.compactMap(\.stringValue) ?? [] } ?? []
+        guard value == .array(lists.map { .strings($0) }) else {
+            throw DockerFault(400, "invalid \(key): found \(value.shown), wanted lists of strings")
+        }
+        return lists
+    }
+
     func bytes(_ key: String) throws(DockerFault) -> [UInt8] {
         do throws(FieldError) {
             return try object.bytes(key) ?? []

@@ -10,7 +10,11 @@ extension Node {
         out.add("Description", (description ?? NodeDescription()).json)
         var state = ObjectWriter()
         state.add("State", .string(Names.nodeState.name(status.state)))
-        state.add(ifAny: "Message", status.message)
+        let problem = description?.problem.map { "cannot run tasks: \($0)" }
+        state.add(
+            ifAny: "Message",
+            status.state == .ready ? problem ?? status.message : status.message
+        )
         state.add(ifAny: "Addr", status.address)
         out.add("Status", state.value)
         out.add(ifAny: "ManagerStatus", manager?.json)
@@ -49,7 +53,9 @@ extension NodeDescription {
         out.add("Resources", amounts.value)
         var program = ObjectWriter()
         program.add(ifAny: "EngineVersion", engine?.version ?? "")
-        program.add(ifAny: "Labels", engine?.labels.jsonIfAny)
+        var healthy = self
+        healthy.problem = nil
+        program.add(ifAny: "Labels", healthy.engine?.labels.jsonIfAny)
         program.add(
             ifAny: "Plugins",
             (engine?.plugins ?? []).map { (plugin) -> JSONValue in

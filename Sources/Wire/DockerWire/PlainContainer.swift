@@ -18,6 +18,8 @@ package struct PlainContainer: Sendable {
         package var servers: [String] = []
         /// Ports of the node that lead to it.
         package var ports: [PortConfig] = []
+        /// The names of the sysctls that the user has set.
+        package var sysctls: [String] = []
 
         /// Returns nil for a text that no holder has.
         package init?(label: String) {
@@ -29,6 +31,7 @@ package struct PlainContainer: Sendable {
             aliases = value["aliases"]?.texts ?? []
             servers = value["servers"]?.texts ?? []
             ports = (value["ports"]?.texts ?? []).compactMap { PortConfig(argument: $0) }
+            sysctls = value["sysctls"]?.texts ?? []
         }
 
         fileprivate init(network: String) { self.network = network }
@@ -37,7 +40,7 @@ package struct PlainContainer: Sendable {
             let value: JSONValue = [
                 "network": .string(network), "address": .string(address),
                 "aliases": .strings(aliases), "servers": .strings(servers),
-                "ports": .strings(ports.map(\.argument)),
+                "ports": .strings(ports.map(\.argument)), "sysctls": .strings(sysctls),
             ]
             return "\(value)"
         }
@@ -98,6 +101,7 @@ package struct PlainContainer: Sendable {
         }
         place.servers = host["Dns"]?.texts ?? []
         place.ports = Self.ports(in: host)
+        place.sysctls = host["Sysctls"]?.objectValue?.map(\.key) ?? []
         self.place = place
     }
 

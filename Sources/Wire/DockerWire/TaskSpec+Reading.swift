@@ -211,6 +211,10 @@ extension Mount {
             var options = TmpfsOptions()
             options.bytes = try fields.number("SizeBytes") ?? 0
             options.mode = try fields.number("Mode") ?? 0
+            options.options =
+                try fields.textLists("Options").map { lists in
+                    "\(JSONValue.array(lists.map { .strings($0) }))"
+                } ?? ""
             tmpfs = options
         }
     }

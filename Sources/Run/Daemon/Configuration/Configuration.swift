@@ -158,6 +158,8 @@ extension Configuration {
         package var balances: Bool
         /// The node's IPv4 addresses at which published ports answer.
         package var publish: [CIDR]
+        /// Whether a machine that is no router forwards only the packets of containers.
+        package var limitsForwarding: Bool
     }
 
     /// Settings of the metrics server.

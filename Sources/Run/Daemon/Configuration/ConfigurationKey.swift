@@ -52,6 +52,7 @@ struct ConfigurationKey {
         ConfigurationKey("engine.socket", .text, flag: "--engine"),
         ConfigurationKey("overlay.balance", .truth),
         ConfigurationKey("overlay.publish", .list),
+        ConfigurationKey("overlay.limitForwarding", .truth),
         ConfigurationKey("metrics.listen", .textOrNull),
         ConfigurationKey("metrics.nameSample", .number),
         ConfigurationKey("log.level", .text, flag: "--log-level"),

@@ -87,6 +87,7 @@ extension ConfigurationReader {
     func overlay(_ root: inout ObjectReader) throws(FieldError) -> Configuration.Overlay {
         var reader = try section("overlay", of: &root)
         let balances = try reader.bool("balance") ?? false
+        let limitsForwarding = try reader.bool("limitForwarding") ?? true
         let isGiven = reader.value("publish") != nil
         let wanted = "IPv4 subnets such as 10.9.0.0/16, or 0.0.0.0/0 for all addresses"
         let publish = try reader.list("publish", as: wanted) { text in
@@ -96,7 +97,8 @@ extension ConfigurationReader {
         let everywhere = CIDR(around: .v4(IPv4Address(0)), prefixBits: 0).map { [$0] } ?? []
         return Configuration.Overlay(
             balances: balances,
-            publish: isGiven ? publish : everywhere
+            publish: isGiven ? publish : everywhere,
+            limitsForwarding: limitsForwarding
         )
     }
 

@@ -11,15 +11,18 @@ struct DescriptorShares: Hashable, Sendable {
     let commandCount: Int
 
     init(limit: Int32) {
-        let commands = min(Self.commandsMax, limit / 8)
+        let commands = max(min(Self.commandsMin, limit / 8), min(Self.commandsMax, limit / 16))
         let clients = min(Self.clientsMax, limit / 4)
         sandboxCount = Int(max(0, limit - commands - clients - Self.othersCount))
         clientMax = limit - commands
-        commandCount = Int(max(2, commands - Self.othersCount))
+        // A request that is passed on has a second connection, to the container engine.
+        commandCount = Int(max(2, min(commands - Self.othersCount, 256), commands / 2))
     }
 
-    /// Descriptors reserved for the local API, metrics and helper programs.
-    private static let commandsMax: Int32 = 320
+    /// Descriptors reserved for the local API, metrics and helper programs, unless the limit is tiny.
+    private static let commandsMin: Int32 = 320
+    /// The same under a high limit: `docker stats` and Compose keep a connection per container.
+    private static let commandsMax: Int32 = 8192
     /// Descriptors reserved for DNS connections and upstreams.
     private static let clientsMax: Int32 = 1024
     /// Files, listeners and event loops that a daemon has open without a sandbox.

@@ -268,7 +268,9 @@ final class GossipService: Sendable {
         case .restarting(let node):
             logger.info("member starts again", metadata: about(node))
         case .stalled(let milliseconds):
-            logger.warning(
+            // Short pauses are normal on a busy machine; a metric counts them.
+            logger.log(
+                level: milliseconds < 2000 ? .debug : .warning,
                 "this node did not run for a while",
                 metadata: ["milliseconds": "\(milliseconds)"]
             )

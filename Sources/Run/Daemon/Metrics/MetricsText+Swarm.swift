@@ -18,6 +18,18 @@ extension MetricsText {
                 "1 while the container engine answers.",
                 [Sample([], isUp ? 1 : 0)]
             )
+            writer.family(
+                "waggle_node_can_run_tasks",
+                .gauge,
+                "1 while the container engine answers and containers can be connected.",
+                [Sample([], swarm.canRunTasks ? 1 : 0)]
+            )
+            writer.family(
+                "waggle_firewall_restorations_total",
+                .counter,
+                "Times that rules were restored after another program removed or changed them.",
+                [Sample([], swarm.firewallRestorations)]
+            )
         }
         if let manager = swarm.manager { write(manager) }
     }

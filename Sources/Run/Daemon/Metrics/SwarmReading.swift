@@ -21,4 +21,7 @@ struct SwarmReading: Sendable {
     var certificateSeconds: Int64 = 0
     /// Whether the container engine answers; nil if this node runs no tasks.
     var isEngineUp: Bool?
+    /// Whether the engine answers and containers can be connected.
+    var canRunTasks = false
+    var firewallRestorations = 0
 }

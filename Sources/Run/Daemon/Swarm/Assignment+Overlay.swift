@@ -38,6 +38,7 @@ extension Assignment {
             legs: legs
         )
         container.meshPorts = meshPorts(of: task)
+        container.sysctls = task.template.value.spec.container?.sysctls.entries.map(\.key) ?? []
         for port in task.status.ports where port.mode == .host {
             container.hostPorts[port.onNode] = UInt16(clamping: port.target)
         }

@@ -38,6 +38,9 @@ struct DockerRoutes: Sendable {
         } catch {
             return whole(.failure(error))
         }
+        guard DockerAPI.concernsSwarm(docker.path) else {
+            return await pass(request, docker, input)
+        }
         let manager = await swarm.manager
         var state = manager?.state ?? ClusterState()
         var isOutdated = false
@@ -64,15 +67,16 @@ struct DockerRoutes: Sendable {
         case .order(let order): return whole(await swarm.execute(order))
         case .logs(let request): return await swarm.logs(request)
         case .events(let wanted):
-            guard let manager else { return await pass(request, docker, input, node) }
+            guard let manager else { return await pass(request, docker, input) }
             var begin: (@Sendable () async throws -> HTTPCall)?
-            if let engine = await swarm.engine {
+            if let engine = try? await swarm.engineLink.proxy(within: .seconds(3)) {
                 begin = { try await engine.begin(request, docker) }
             }
             return SwarmEvents(history: manager.events, request: wanted, engine: begin).answer
-        case .engine: return await pass(request, docker, input, node)
+        case .engine: return await pass(request, docker, input)
         case .merge(let merge):
-            async let engine = swarm.engine?.reply(to: request, docker, within: merge.patience)
+            async let engine = (try? swarm.engineLink.proxy(within: merge.patience))?
+                .reply(to: request, docker, within: merge.patience)
             if merge.commands.isEmpty { return whole(merge.reply(await engine, [])) }
             let engineReply = await engine
             let reply = await propose(merge.commands, to: manager) { outcomes in
@@ -105,19 +109,28 @@ struct DockerRoutes: Sendable {
     private func pass(
         _ request: APIRequest,
         _ docker: DockerRequest,
-        _ input: APIInput,
-        _ node: DockerNode
+        _ input: APIInput
     ) async -> APIAnswer {
-        guard let engine = await swarm.engine else {
-            let problem = node.machine.engineProblem
-            return whole(.failure(DockerFault(503, "no container engine: \(problem)")))
+        do throws(DockerFault) {
+            let engine = try await swarm.engineLink.proxy()
+            let older = try OlderEngineRequest(docker, engine: engine.versions.upperBound)
+            if docker.path.first == "containers" {
+                if docker.method == "POST", docker.path == ["containers", "prune"],
+                    let reply = try await engine.prune(docker)
+                {
+                    return whole(reply)
+                }
+                if let containers = await swarm.membership?.plainContainers,
+                    let reply = await containers.answer(request, docker, engine)
+                {
+                    return whole(reply)
+                }
+            }
+            if let older { return whole(await engine.reply(to: older, of: request)) }
+            return await engine.pass(request, docker, input)
+        } catch {
+            return whole(.failure(error))
         }
-        if let containers = await swarm.membership?.plainContainers,
-            let reply = await containers.answer(request, docker, engine)
-        {
-            return whole(reply)
-        }
-        return await engine.pass(request, docker, input)
     }
 }
 

@@ -1,12 +1,11 @@
 import DockerWire
-import FoundationEssentials
 import HTTPAPI
 import LinuxSystem
 
 /// Who may use the routes that lead to the container engine or the swarm.
 ///
-/// Whoever reaches a container engine is root on its machine. So these routes are for root and for
-/// the group that owns the engine's socket, though more users may ask for names.
+/// These routes are for root and for those whom the engine's own socket admits, so that Waggle's
+/// socket gives nobody else the engine.
 struct EngineAccess: Sendable {
     private static let statusBytesMax = 65_536
 
@@ -15,10 +14,14 @@ struct EngineAccess: Sendable {
 
     /// Throws: `DockerFault` unless the client may use the routes.
     func check(_ peer: APIPeer?) throws(DockerFault) {
-        guard let peer else { throw Self.refusal("it is not known who asks") }
+        guard let peer else { throw Self.refusal("cannot identify the client of the socket") }
         if peer.userID == 0 || peer.userID == Host.userID { return }
-        guard let socketPath, let group = Self.group(of: socketPath) else {
+        guard let socketPath, let file = SocketOwner(path: socketPath) else {
             throw Self.refusal("only root may use a swarm on this node")
+        }
+        if file.admitsAll || peer.userID == file.user { return }
+        guard let group = file.group else {
+            throw Self.refusal("only the owner of \(socketPath) may use a swarm on this node")
         }
         if peer.groupID == group || Self.groups(of: peer.processID).contains(group) { return }
         throw Self.refusal(
@@ -30,16 +33,27 @@ struct EngineAccess: Sendable {
         DockerFault(403, "permission denied: \(why)")
     }
 
-    private static func group(of path: String) -> UInt32? {
-        let facts = try? FileManager.default.attributesOfItem(atPath: path)
-        return (facts?[.groupOwnerAccountID] as? any BinaryInteger).flatMap { UInt32(exactly: $0) }
-    }
-
     /// The further groups of a process.
     private static func groups(of process: Int32) -> [UInt32] {
         let path = "/proc/\(process)/status"
         let text = (try? TextFile.read(path: path, bytesMax: statusBytesMax)) ?? ""
         let line = text.split(separator: "\n").first { $0.hasPrefix("Groups:") }
         return line.map { $0.split(whereSeparator: \.isWhitespace).compactMap { UInt32($0) } } ?? []
+    }
+}
+
+/// Who may connect to a socket file.
+struct SocketOwner {
+    let user: UInt32
+    /// Nil if the file's group may not connect.
+    let group: UInt32?
+    let admitsAll: Bool
+
+    /// Returns nil if there is no such file.
+    init?(path: String) {
+        guard let file = try? FileAccess(path: path) else { return nil }
+        user = file.user
+        group = file.mode & 0o020 == 0 ? nil : file.group
+        admitsAll = file.mode & 0o002 != 0
     }
 }

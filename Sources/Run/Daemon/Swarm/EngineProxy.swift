@@ -1,25 +1,65 @@
+import Agent
 import DockerWire
 import HTTPAPI
 import HTTPClient
 import JSONWire
 
-/// Passes requests on to the container engine, at its own API version.
+/// Passes requests on to the container engine, within its range of API versions.
 struct EngineProxy: Sendable {
-    /// Time for the engine to begin its reply; a stop waits for the container's grace period.
-    private static let headMilliseconds: Int64 = 3_600_000
+    /// Time for an engine that is starting to answer; its own clients wait for that too.
+    static let startMilliseconds: Int64 = 120_000
     /// Headers that describe one connection and are not passed on (RFC 9110 §7.6.1).
     private static let ownHeaders: Set<String> = [
-        "connection", "content-length", "date", "host", "keep-alive", "te", "trailer",
+        "connection", "content-length", "date", "expect", "host", "keep-alive", "te", "trailer",
         "transfer-encoding", "upgrade",
     ]
+    /// Headers of `/_ping` by which clients choose how to use the engine.
+    private static let featureHeaders = [
+        "Builder-Version", "Docker-Experimental", "Libpod-Api-Version", "Libpod-Buildah-Version",
+    ]
 
-    private let http: HTTPClient
-    /// The engine's newest API version.
-    private let version: DockerVersion
+    let http: HTTPClient
+    /// The API versions that the engine serves.
+    let versions: ClosedRange<DockerVersion>
+    let features: [DockerReply.Header]
 
-    init(socketPath: String, version: DockerVersion) {
-        http = HTTPClient(socketPath: socketPath)
-        self.version = version
+    /// Asks the engine what it serves.
+    init(_ http: HTTPClient) async throws(EngineProblem) {
+        func get(_ path: String) async throws(EngineProblem) -> HTTPReply {
+            do throws(HTTPClientError) {
+                let request = HTTPRequest("GET", path)
+                return try await http.send(request, timeoutMilliseconds: Self.startMilliseconds)
+            } catch {
+                throw .unreachable(.lost(error))
+            }
+        }
+        let ping = try await get("/_ping").head
+        if ping.header("Server")?.hasPrefix("Waggle/") == true { throw .ourselves }
+        let document = try? JSONValue(parsing: try await get("/version").body)
+        func version(_ key: String) -> DockerVersion? {
+            document?[key]?.stringValue.flatMap { DockerVersion($0) }
+        }
+        guard let newest = version("ApiVersion") else { throw .foreign(path: http.socketPath) }
+        self.http = http
+        versions = min(version("MinAPIVersion") ?? .oldest, newest)...newest
+        features = Self.featureHeaders.compactMap { name in
+            ping.header(name).map { DockerReply.Header(name, $0) }
+        }
+    }
+
+    /// How the body of a request to Docker's routes has to be read.
+    static func bodyMode(of request: APIRequest) -> APIBodyMode {
+        let isVersioned = request.path.first.flatMap { DockerVersion($0.dropFirst()) } != nil
+        let path = request.path.dropFirst(isVersioned ? 1 : 0)
+        let hasUpgrade = request.header("Upgrade") != nil
+        if DockerAPI.concernsSwarm(path) { return .collected }
+        switch (path.first, path.dropFirst(2).first) {
+        // The engine takes over these connections also without an upgrade.
+        case ("containers", "attach"), ("exec", "start"): return .raw
+        case ("containers", "archive"): return .streamed
+        case ("containers", _): return .collected
+        default: return hasUpgrade ? .raw : .streamed
+        }
     }
 
     // MARK: Streams
@@ -31,19 +71,19 @@ struct EngineProxy: Sendable {
         _ input: APIInput
     ) async -> APIAnswer {
         do throws(HTTPClientError) {
-            let isUpgrade = request.header("Upgrade") != nil
-            let sent = outgoing(request, docker, isUpgrade: isUpgrade)
+            var sent = outgoing(request, docker)
+            switch Self.bodyMode(of: request) {
+            case .raw: return try await tunnel(request, to: sent.target, input)
+            case .streamed where request.header("Transfer-Encoding") != nil:
+                sent.body = .streamed(length: nil)
+            case .streamed:
+                let length = request.header("Content-Length").flatMap { Int($0) } ?? 0
+                if length > 0 { sent.body = .streamed(length: length) }
+            case .collected: break
+            }
             let call = try await http.begin(sent)
             if case .streamed = sent.body { try await Self.send(input, to: call) }
-            let timer = call.limit(milliseconds: Self.headMilliseconds)
             let head = try await call.head()
-            timer.cancel()
-            if head.status == 101 {
-                let type = head.header("Content-Type") ?? "application/vnd.docker.raw-stream"
-                return .hijack(contentType: type) { input, output in
-                    try await Self.join(call, input, output)
-                }
-            }
             return .stream(Self.response(head)) { output in
                 defer { call.close() }
                 while let part = try await call.next() { try await output.write(part) }
@@ -58,7 +98,7 @@ struct EngineProxy: Sendable {
         _ request: APIRequest,
         _ docker: DockerRequest
     ) async throws(HTTPClientError) -> HTTPCall {
-        try await http.begin(outgoing(request, docker, isUpgrade: false))
+        try await http.begin(outgoing(request, docker))
     }
 
     private static func send(
@@ -74,20 +114,33 @@ struct EngineProxy: Sendable {
             call.close()
             throw .cancelled
         }
-        try await call.finish()
+        try? await call.finish()
     }
 
-    /// Carries bytes both ways until the engine closes; the end of the input is passed on.
-    private static func join(_ call: HTTPCall, _ input: APIInput, _ output: APIOutput) async throws
-    {
-        defer { call.close() }
-        try await withThrowingTaskGroup(of: Void.self) { group in
-            group.addTask {
-                while let part = try await input.next() { try await call.write(part) }
-                try await call.finish()
+    /// Joins the client's connection to one with the engine, which answers in its own protocol.
+    private func tunnel(
+        _ request: APIRequest,
+        to target: String,
+        _ input: APIInput
+    ) async throws(HTTPClientError) -> APIAnswer {
+        // If the engine refuses, `close` keeps the client's next request from going around the swarm.
+        // It has a line of its own, since podman compares the client's with `Upgrade`.
+        let lines =
+            ["\(request.isHead ? "HEAD" : request.method) \(target) HTTP/1.1"]
+            + (request.header("Host") == nil ? ["Host: waggle"] : [])
+            + request.headers.map { "\($0.name): \($0.value)" } + ["Connection: close", "", ""]
+        let call = try await http.connectRaw()
+        try await call.write(Array(lines.joined(separator: "\r\n").utf8))
+        return .raw { output in
+            defer { call.close() }
+            try await withThrowingTaskGroup(of: Void.self) { group in
+                group.addTask {
+                    while let part = try await input.next() { try await call.write(part) }
+                    try await call.finish()
+                }
+                while let part = try await call.next() { try await output.write(part) }
+                group.cancelAll()
             }
-            while let part = try await call.next() { try await output.write(part) }
-            group.cancelAll()
         }
     }
 
@@ -100,9 +153,11 @@ struct EngineProxy: Sendable {
         within limit: Duration
     ) async -> DockerReply? {
         let milliseconds = Int64(limit / .milliseconds(1))
-        let request = outgoing(request, docker, isUpgrade: false)
         guard
-            let reply = try? await http.send(request, timeoutMilliseconds: milliseconds)
+            let reply = try? await http.send(
+                outgoing(request, docker),
+                timeoutMilliseconds: milliseconds
+            )
         else { return nil }
         if reply.body.isEmpty { return DockerReply(status: reply.status) }
         let limits = JSONLimits(bytesMax: http.limits.bodyBytesMax)
@@ -117,36 +172,28 @@ struct EngineProxy: Sendable {
 
     // MARK: Requests and heads
 
-    private func outgoing(
-        _ request: APIRequest,
-        _ docker: DockerRequest,
-        isUpgrade: Bool
-    ) -> HTTPRequest {
-        var passed = request
-        passed.path = docker.path(for: version)
-        return HTTPRequest(
+    private func outgoing(_ request: APIRequest, _ docker: DockerRequest) -> HTTPRequest {
+        HTTPRequest(
             request.isHead ? "HEAD" : request.method,
-            passed.target,
+            target(request, docker),
             headers: request.headers
                 .filter { !Self.ownHeaders.contains($0.name.lowercased()) }
                 .map { HTTPHeader($0.name, $0.value) },
-            body: Self.isUpload(request) ? .streamed : .whole(request.body),
-            isUpgrade: isUpgrade
+            body: .whole(request.body)
         )
     }
 
-    /// Whether a request brings a file, which is passed on in parts: an image, a build's context,
-    /// or an archive for a container.
-    static func isUpload(_ request: APIRequest) -> Bool {
-        let path =
-            request.path.first?.hasPrefix("v") == true
-            ? request.path.dropFirst() : request.path[...]
-        switch (request.method, path.first, path.last) {
-        case ("POST", "images", "load"), ("POST", "images", "create"), ("POST", "build", _),
-            ("PUT", "containers", "archive"):
-            return true
-        default: return false
+    /// The client's own text where nothing was changed, with a version that the engine serves.
+    private func target(_ request: APIRequest, _ docker: DockerRequest) -> String {
+        let prefix = docker.prefix(for: versions)
+        let path = request.path.dropFirst(docker.namesVersion ? 1 : 0)
+        guard let sent = request.sentTarget, sent.hasPrefix("/"), path.elementsEqual(docker.path)
+        else {
+            var changed = request
+            changed.path = docker.path
+            return prefix + changed.target
         }
+        return prefix + (docker.namesVersion ? sent.dropFirst().drop { $0 != "/" } : sent[...])
     }
 
     private static func response(_ head: HTTPReplyHead) -> APIResponse {

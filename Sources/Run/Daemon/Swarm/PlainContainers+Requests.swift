@@ -132,7 +132,9 @@ extension PlainContainers {
                 JSONMember(Holder.label, .string(wanted.place.label)),
             ]
         )
-        let created = try await engine.post("/containers/create?name=\(name)", body)
+        let created = try await engine.withPauseImage { () throws(EngineFault) in
+            try await engine.post("/containers/create?name=\(name)", body)
+        }
         guard let holder = created["Id"]?.stringValue else {
             throw EngineFault.unreadable("a new container without Id")
         }

@@ -131,7 +131,8 @@ actor PlainContainers {
             // The engine starts such a container after its own restart, but no holder.
             let policy = container["HostConfig"]?["RestartPolicy"]?["Name"]?.stringValue,
             ["always", "unless-stopped"].contains(policy),
-            container["State"]?["Error"]?.stringValue?.contains("non running container") == true
+            let error = container["State"]?["Error"]?.stringValue,
+            ["non running container", "non-running container"].contains(where: error.contains)
         else { return }
         do {
             try await start(id, engine) { _ = try await engine.post("/containers/\(id)/start") }

@@ -16,6 +16,8 @@ actor ServiceControl {
     private static let retryPeriod = Duration.seconds(10)
     /// Between two looks at whether the container engine has started again.
     private static let lookPeriod = Duration.seconds(1)
+    /// The shortest time between two repairs on the kernel's word; a firewall loads in many steps.
+    private static let changePause = Duration.milliseconds(200)
 
     private let connections: TaskConnections
     private let agent: Agent
@@ -23,6 +25,8 @@ actor ServiceControl {
     private var known: Backends = [:]
     /// Nil until the first look.
     private var problems: [OverlayProblem]?
+    /// The data plane's restorations that were logged.
+    private var restorations = 0
 
     init(_ connections: TaskConnections, agent: Agent, logger: Logger) {
         self.connections = connections
@@ -47,6 +51,7 @@ actor ServiceControl {
                 for await peers in connections.gossip.peers() { await self.take(peers) }
             }
             group.addTask { await self.repair() }
+            group.addTask { await self.watchHost() }
             for await _ in changes { await follow() }
             group.cancelAll()
         }
@@ -78,6 +83,7 @@ actor ServiceControl {
             let ports = assignment.meshPorts(new)
             found = await plane.setServices(services, ports: ports, dead: dead)
         }
+        if let problems = await connections.limitForwarding() { found = problems }
         if let problems = await open(assignment) { found = problems }
         // Otherwise it is known after the present work.
         if let found { tell(found, assignment) }
@@ -135,10 +141,35 @@ actor ServiceControl {
         }
     }
 
+    /// Repairs the node's rules as soon as the kernel says that a program has changed them.
+    private func watchHost() async {
+        do throws(OverlayProblem) {
+            let changes = try plane.hostChanges()
+            // First what has changed before the watch began.
+            await repairHost()
+            for await _ in changes { await repairHost() }
+        } catch {
+            logger.warning(
+                "changes of the firewall are noticed only once a minute",
+                metadata: ["why": "\(error)"]
+            )
+        }
+    }
+
+    private func repairHost() async {
+        let found = await plane.repair(.host)
+        if let assignment = connections.session.orders.value.assignment { tell(found, assignment) }
+        // Only a cancellation ends the sleep early.
+        try? await Task.sleep(for: Self.changePause)
+    }
+
     /// Waits for the next repair, which is due at once when the container engine is back: it has
     /// written its firewall anew.
     private func pause() async {
-        let period = problems?.isEmpty == false ? Self.retryPeriod : Self.repairPeriod
+        var period: Duration {
+            problems?.isEmpty == false || plane.problem != nil
+                ? Self.retryPeriod : Self.repairPeriod
+        }
         var passed = Duration.zero
         var isAway = agent.engine == nil
         while passed < period, !Task.isCancelled {
@@ -156,6 +187,12 @@ actor ServiceControl {
             logger.warning("a network of containers is not complete: \(problem)")
         }
         problems = found
+        if restorations != plane.restorations {
+            restorations = plane.restorations
+            logger.warning(
+                "restored the firewall rules that another program had removed or changed"
+            )
+        }
         for task in assignment.allTasks where task.observed == .running {
             let own = found.isEmpty ? [:] : assignment.meshPorts(of: task)
             let problem = found.first { problem in

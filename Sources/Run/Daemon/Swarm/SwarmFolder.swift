@@ -11,6 +11,7 @@ import SwarmCore
 /// This node's part in a swarm, in the folder `cluster` of the state directory.
 ///
 /// `member.json` has its identity. The file `swarm` has what it knows of the swarm, `tasks` its tasks.
+/// `gateway` has the subnet of its gateway bridge.
 /// A manager has its journal in the folder `log`. While the node joins or leaves a swarm, the file
 /// `unfinished` is there; if the daemon ends meanwhile, its next start deletes the folder.
 struct SwarmFolder: Sendable {
@@ -143,6 +144,16 @@ struct SwarmFolder: Sendable {
                 epoch: identity.epoch
             )
         )
+    }
+
+    /// The subnet that the gateway bridge had last; nil if none is stored.
+    var gatewaySubnet: CIDR? {
+        let text = try? TextFile.read(path: path + "/gateway", bytesMax: 64)
+        return text?.split(separator: "\n").first.flatMap { CIDR(String($0)) }
+    }
+
+    func write(gatewaySubnet subnet: CIDR) throws {
+        try DurableFile.replace(path + "/gateway", with: Array("\(subnet)\n".utf8))
     }
 
     // MARK: Orders

@@ -12,6 +12,8 @@ import SwarmCore
 /// Everything that runs while this node is in a swarm.
 final class SwarmMembership: Sendable {
     private static let retry = Duration.seconds(5)
+    /// Characters of a problem that managers store.
+    private static let problemLengthMax = 500
 
     let member: SwarmFolder.Member
     /// The address that other nodes use for this one, without a port.
@@ -29,6 +31,7 @@ final class SwarmMembership: Sendable {
     /// What the parts of a membership share with the daemon.
     struct Surroundings: Sendable {
         let engineSocket: String?
+        let engineLink: EngineLink
         let overlay: Board<Configuration.Overlay>
         let machine: DockerNode.Machine
         let loop: ControlLoop
@@ -53,6 +56,12 @@ final class SwarmMembership: Sendable {
             loop: around.loop,
             backends: Board(nil),
             plane: plane,
+            network: NodeNetwork(
+                plane: plane,
+                engine: around.engineLink,
+                folder: around.folder,
+                logger: around.logger
+            ),
             gossip: around.gossip,
             session: session,
             folders: TaskFolders(of: member.identity.node, in: around.runtimeDirectory),
@@ -67,7 +76,8 @@ final class SwarmMembership: Sendable {
         gossip = around.gossip
         machine = around.machine
         logger = around.logger
-        let hooks = connections.hooks
+        var hooks = connections.hooks
+        hooks.warn = { around.logger.warning("\($0)") }
         agent = around.engineSocket.map { socket in
             Agent(
                 socketPath: socket,
@@ -103,11 +113,9 @@ final class SwarmMembership: Sendable {
             guard let agent = self.agent else { return }
             group.addTask {
                 await self.connect()
-                let services = ServiceControl(self.connections, agent: agent, logger: self.logger)
-                async let work: Void = services.run()
-                await agent.run()
-                await work
+                await ServiceControl(self.connections, agent: agent, logger: self.logger).run()
             }
+            group.addTask { await agent.run() }
             group.addTask { await self.assign(to: agent) }
             group.addTask { await self.plainContainers?.run() }
         }
@@ -115,11 +123,17 @@ final class SwarmMembership: Sendable {
 
     // MARK: The node's networks
 
-    /// Takes part in the swarm's gossip, with its newest keys.
+    /// Takes part in the swarm's gossip, with its newest keys, until the node is removed.
     private func join() async {
         var known: SwarmGossip?
         var isIsolated = false
+        var hasLeft = false
         for await orders in session.orders.values() {
+            if orders.removal != nil {
+                if !hasLeft { await gossip.leave() }
+                hasLeft = true
+                continue
+            }
             if let wanted = wanted(orders), wanted != known {
                 await gossip(wanted)
                 known = wanted
@@ -184,21 +198,17 @@ final class SwarmMembership: Sendable {
         } catch {
             logger.warning("secrets of earlier tasks are left", metadata: ["why": "\(error)"])
         }
-        while !Task.isCancelled {
-            do {
-                return try await connections.begin()
-            } catch {
-                logger.warning(
-                    "containers have no way out of this node; trying again",
-                    metadata: ["why": "\(error)"]
-                )
-                // Only a cancellation ends the sleep early.
-                try? await Task.sleep(for: Self.retry)
-            }
-        }
+        let pools = session.orders.value.swarm?.addressPools ?? []
+        await connections.network.prepare(pools: pools) { try await connections.begin() }
     }
 
     // MARK: Tasks
+
+    /// Why this node cannot run tasks; nil if it can, or if it is meant to run none.
+    var problem: String? { agent.flatMap { $0.status.problem ?? connections.network.problem } }
+
+    /// Whether it is known if the node can run tasks.
+    var isSettled: Bool { agent == nil || connections.network.isSettled }
 
     private func assign(to agent: Agent) async {
         for await orders in session.orders.values() {
@@ -209,15 +219,18 @@ final class SwarmMembership: Sendable {
     /// What managers should know of the node; nil if their description stays.
     ///
     /// While the container engine has not answered, its processors and memory are unknown. A node
-    /// described without them would lose the tasks that reserve some.
+    /// described without them would lose the tasks that reserve some; with a problem, managers keep
+    /// what they knew.
     private var description: NodeDescription? {
         var description = agent == nil ? machine.description : agent?.status.description
-        if description == nil, isNew {
+        let problem = agent == nil ? EngineLink.absent : problem
+        if description == nil, isNew || problem != nil {
             var first = NodeDescription()
             first.hostname = machine.name
             first.platform = machine.platform
             description = first
         }
+        description?.problem = problem.map { String($0.prefix(Self.problemLengthMax)) }
         description?.tls = try? NodeDescription.TLS(session.identity.value)
         return description
     }

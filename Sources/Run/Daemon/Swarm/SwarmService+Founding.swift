@@ -47,12 +47,13 @@ extension SwarmService {
         choices.subnetBits = new.subnetBits
         choices.vxlanPort = new.vxlanPort
         choices.addressPools = new.addressPools
+        var gateway: CIDR?
         if new.addressPools.isEmpty {
             // The gateway bridge takes a subnet that the networks must not get.
-            let plane = DataPlane()
-            if settings.engineSocket != nil { try await plane.makeGateway() }
-            let routes = try await plane.routes()
-            choices.addressPools = AddressPools.pools(besides: routes, subnetBits: new.subnetBits)
+            var taken = try await DataPlane().routes() + engineLink.subnets(within: .seconds(1))
+            if settings.engineSocket != nil { gateway = AddressPools.gatewaySubnet(besides: taken) }
+            if let gateway { taken.append(gateway) }
+            choices.addressPools = AddressPools.pools(besides: taken, subnetBits: new.subnetBits)
         }
         let founding = try Founding(choices, at: Clock.unixSeconds())
         try settings.folder.create()
@@ -70,6 +71,7 @@ extension SwarmService {
         )
         do {
             try await Self.create(founding, on: manager)
+            if let gateway { try settings.folder.write(gatewaySubnet: gateway) }
             try settings.folder.write(member)
         } catch {
             await Self.onThread { manager.stop() }
@@ -78,7 +80,10 @@ extension SwarmService {
         }
         try start(member, as: manager, isNew: true)
         // So that the next command finds a node that can run tasks.
-        await wait { manager.state.node(founding.identity.node)?.status.state == .ready }
+        await wait {
+            manager.state.node(founding.identity.node)?.status.state == .ready
+                && membership?.isSettled == true
+        }
         logger.info("created a swarm", metadata: ["node": "\(founding.identity.node)"])
         return founding.identity.node
     }

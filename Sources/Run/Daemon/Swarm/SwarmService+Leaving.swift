@@ -87,7 +87,7 @@ extension SwarmService {
     }
 
     private func clear(_ agent: Agent) async {
-        let isThere = await engineLink.look().proxy != nil
+        let isThere = (try? await engineLink.proxy(within: .seconds(1))) != nil
         let milliseconds = isThere ? Self.leaveMilliseconds : Self.absentMilliseconds
         if await agent.leave(timeoutMilliseconds: milliseconds) { return }
         logger.warning(

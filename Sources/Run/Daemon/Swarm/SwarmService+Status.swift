@@ -15,6 +15,8 @@ extension SwarmService {
         var reading = SwarmReading()
         reading.certificateSeconds = membership.session.identity.value.secondsLeft
         reading.isEngineUp = membership.agent.map { $0.engine != nil }
+        reading.canRunTasks = membership.agent?.engine != nil && membership.problem == nil
+        reading.firewallRestorations = membership.plane.restorations
         if let manager {
             let members = manager.members
             reading.manager = SwarmReading.Manager(
@@ -35,6 +37,10 @@ extension SwarmService {
         report.engine.socket = engineSocket
         if node.machine.engineVersion != "" { report.engine.version = node.machine.engineVersion }
         if node.machine.engineProblem != "" { report.engine.problem = node.machine.engineProblem }
+        if node.taskProblem != "" {
+            report.problems.append("this node cannot run tasks: \(node.taskProblem)")
+        }
+        report.problems += node.networkWarnings
         switch node.membership {
         case .inactive: return
         case .pending(let why):

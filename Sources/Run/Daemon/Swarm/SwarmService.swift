@@ -140,6 +140,7 @@ actor SwarmService {
     private var surroundings: SwarmMembership.Surroundings {
         SwarmMembership.Surroundings(
             engineSocket: settings.engineSocket,
+            engineLink: engineLink,
             overlay: settings.overlay,
             machine: machine,
             loop: loop,
@@ -175,6 +176,7 @@ actor SwarmService {
         node.hiddenLabel = ContainerLabel.network
         node.machine.engineVersion = engine.version
         node.machine.engineProblem = engine.problem
+        node.machine.engineHeaders = engine.features
         guard let membership else {
             if let pending {
                 node.membership = .pending(pending)
@@ -185,6 +187,8 @@ actor SwarmService {
             return node
         }
         node.containerPorts = await membership.plainContainers?.ports ?? [:]
+        node.taskProblem = membership.problem ?? ""
+        node.networkWarnings = membership.plane.warnings.map { "\($0)" }
         let member = membership.member
         node.id = member.identity.node
         node.address = membership.address
@@ -219,11 +223,6 @@ actor SwarmService {
         let root = try? NodeDescription.TLS(cluster.value.rootCA)
         authority = (cluster, root)
         return root
-    }
-
-    /// The container engine for other requests; nil if it is away.
-    var engine: EngineProxy? {
-        get async { await engineLink.look().proxy }
     }
 
     // MARK: Orders

@@ -30,6 +30,7 @@ extension TaskConnections {
         var spec = ContainerSpec()
         spec.dns = DNSConfig()
         spec.dns?.nameservers = grant.place.servers
+        for name in grant.place.sysctls { spec.sysctls[name] = "" }
         var template = task.template.value
         template.spec.runtime = .container(spec)
         template.endpoint.ports = grant.place.ports
@@ -66,12 +67,17 @@ extension TaskConnections {
         }
     }
 
+    /// The pause process in whose namespace a task has its resolver.
+    func sandboxProcess(of task: TaskID) async throws -> Int32? {
+        try await loop.perform { state in
+            state.registry.sandboxes.first { $0.key.hasSuffix(".\(task)") }?.value.place.processID
+        }
+    }
+
     /// The process that holds the namespace of a container outside of services, after a restart of
     /// the daemon.
     func holder(of task: TaskID) async throws -> (pid: Int32, ports: [PortConfig])? {
-        let pid = try await loop.perform { state in
-            state.registry.sandboxes.first { $0.key.hasSuffix(".\(task)") }?.value.place.processID
-        }
+        let pid = try await sandboxProcess(of: task)
         // The numbers of processes are used again, but not for this program.
         guard let pid,
             let line = try? TextFile.read(path: "/proc/\(pid)/cmdline", bytesMax: Self.lineBytesMax)

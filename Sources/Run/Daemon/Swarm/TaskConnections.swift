@@ -23,6 +23,7 @@ struct TaskConnections: Sendable {
     let loop: ControlLoop
     let backends: Board<Backends?>
     let plane: DataPlane
+    let network: NodeNetwork
     let gossip: GossipControl
     let session: ManagerSession
     let folders: TaskFolders
@@ -36,10 +37,10 @@ struct TaskConnections: Sendable {
             isOnHost: { task in assignment.isOnHost(task) },
             wire: { task, pid in try await wire(task, pid) },
             serve: { task, pid in try await serve(task, pid) },
-            place: { task, node, more in
+            place: { task, node, more, owners in
                 let files = assignment.files
                 let all = try ContainerFile.all(of: task, on: node, from: files)
-                return try folders.write(all + more, for: task.id)
+                return try folders.write((all + more).map(owners.onNode), for: task.id)
             },
             clear: { task in try folders.remove(task) },
             announce: { task in try await announce(task) },
@@ -58,6 +59,7 @@ struct TaskConnections: Sendable {
 
     /// Returns the ports of this node alone that lead to the task.
     private func wire(_ task: SwarmTask, _ pid: Int32) async throws -> [PortConfig] {
+        try await network.checkReady()
         let assignment = assignment
         if assignment.isOnHost(task) { return [] }
         var task = task
@@ -94,9 +96,14 @@ struct TaskConnections: Sendable {
     ///
     /// Its addresses refuse connections for a while, so other nodes keep their way to them.
     private func unwire(_ task: TaskID) async throws {
+        await network.waitForAdoption()
         let id = TaskLeftovers.id(task)
         let legs = plane.tables.containers.first { $0.id == id }?.legs ?? []
+        let pause = try await sandboxProcess(of: task)
         try await leftovers.remove(task)
+        // It ignores SIGTERM, so that a stopping task keeps its network. An engine that shuts down
+        // takes no more requests, and would wait ten seconds for it.
+        if let pause { ProcessWatch.kill(pid: pause, running: PauseImage.path) }
         if legs.isEmpty { return }
         Task { [gossip] in
             try await Task.sleep(for: .milliseconds(AttachedContainer.lingerMilliseconds))
@@ -137,12 +144,19 @@ struct TaskConnections: Sendable {
         return problems
     }
 
-    /// Makes the way out of the node, and tells the data plane of the containers that run.
+    /// Tells the data plane whether a machine that is no router may become one.
+    func limitForwarding() async -> [OverlayProblem]? {
+        let isLimited = overlay.value.limitsForwarding
+        if isLimited == plane.tables.limitsForwarding { return nil }
+        return await plane.change { $0.limitsForwarding = isLimited }
+    }
+
+    /// Tells the data plane of the containers that run, once it has the gateway bridge.
     ///
     /// They keep their interfaces; those of all others are removed.
     func begin() async throws {
         let orders = session.orders.value
-        try await plane.makeGateway(besides: orders.swarm?.addressPools ?? [])
+        _ = await limitForwarding()
         if case .v4(let address) = tunnel, let port = orders.swarm?.vxlanPort {
             try await plane.setTunnel(address: address, port: UInt16(clamping: port))
         }

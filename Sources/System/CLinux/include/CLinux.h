@@ -95,6 +95,10 @@ int waggle_send(int socket, const void *bytes, size_t length, const void *addres
 int waggle_raise_loopback(void);
 // setns(2) for a network namespace; returns 0 or -errno.
 int waggle_enter_network_namespace(int descriptor);
+// Mounts `source` at `target`, in place of a socket that was deleted. `target` is relative to `root`
+// in the mount namespace `namespace`, which the calling thread enters for good. Returns 0 or -errno.
+int waggle_replace_socket_mount(const char *source, int namespace, int root, const char *target,
+                                int is_read_only);
 // ioctl SIOCGSKNS: the network namespace of a socket; returns a descriptor or -errno.
 int waggle_namespace_of(int socket);
 // pidfd_open(2); returns a descriptor or -errno.

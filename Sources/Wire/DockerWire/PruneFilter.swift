@@ -1,0 +1,38 @@
+package import JSONWire
+package import SwarmCore
+
+/// The filters of `docker network prune` and `docker container prune`.
+package struct PruneFilter: Sendable {
+    private let filters: Filters
+    private let createdBefore: Timestamp?
+
+    /// Throws: `DockerFault` for a filter that Docker refuses too.
+    package init(_ request: DockerRequest, at now: Timestamp) throws(DockerFault) {
+        filters = try Filters(request, allowed: ["label", "label!", "until"])
+        createdBefore = try filters.values("until").map { text throws(DockerFault) in
+            if let time = ClientTime.timestamp(text) { return time }
+            guard let age = ClientTime.duration(text) else {
+                throw DockerFault(400, "invalid filter 'until=\(text)'")
+            }
+            return now.advanced(by: .zero - age)
+        }.min()
+    }
+
+    /// Whether an unused object is removed.
+    func admits(_ labels: Labels, created: Timestamp) -> Bool {
+        filters.admits(labels: labels)
+            && (filters.values("label!").isEmpty || !filters.admits(labels: labels, key: "label!"))
+            && createdBefore.map { created < $0 } ?? true
+    }
+
+    /// Whether a stopped container of the engine's list is removed.
+    package func admits(container: JSONValue) -> Bool {
+        var labels = Labels()
+        for label in container["Labels"]?.objectValue ?? [] {
+            labels[label.key] = label.value.stringValue ?? ""
+        }
+        // The list has whole seconds; in doubt the container stays.
+        let seconds = Int64(UInt32(clamping: container["Created"]?.intValue ?? 0))
+        return admits(labels, created: Timestamp(nanoseconds: (seconds + 1) * 1_000_000_000))
+    }
+}
