@@ -122,11 +122,8 @@ package struct DaemonCommand: AsyncParsableCommand {
         let file = config
         return { [flags] in
             try Configuration.load(file: file, flags: flags, surroundings: surroundings) { path in
-                try TextFile.bytes(path: path, bytesMax: configurationBytesMax)
+                try TextFile.bytes(path: path, bytesMax: SystemConfiguration.bytesMax)
             }
         }
     }
 }
-
-/// Enough for a configuration with the maximum number of endpoints.
-private let configurationBytesMax = 64 << 20

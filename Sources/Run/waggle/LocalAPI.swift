@@ -13,7 +13,8 @@ struct SocketOption: ParsableArguments {
             flag: socket,
             environment: Console.environment,
             isRoot: Console.isRoot,
-            exists: Console.exists
+            exists: Console.exists,
+            configured: { SystemConfiguration.read()["api"]?["socket"]?.stringValue }
         )
         return LocalAPI(client: APIClient(socketPath: path), words: words)
     }

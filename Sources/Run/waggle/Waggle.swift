@@ -32,7 +32,7 @@ package struct Waggle: AsyncParsableCommand {
                     QueryCommand.self, JournalCommand.self,
                 ]
             ),
-            CommandGroup(name: "Swarm", subcommands: [ImportCommand.self]),
+            CommandGroup(name: "Swarm", subcommands: [SetupCommand.self, ImportCommand.self]),
             CommandGroup(name: "Simulate", subcommands: [SimulateCommand.self]),
         ]
     )

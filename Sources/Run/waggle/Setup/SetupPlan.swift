@@ -1,0 +1,146 @@
+import JSONWire
+import LinuxSystem
+
+/// The steps that give Docker's socket to Waggle, or back to dockerd.
+///
+/// All changes are files of their own under `/etc/systemd/system`. So undoing them needs no record
+/// and no daemon, also after an interruption.
+struct SetupPlan {
+    static let engineSocket = "/run/dockerd.sock"
+    private static let unit = "waggle-docker.socket"
+    private static let unitFile = "/etc/systemd/system/\(unit)"
+    private static let dockerDropIn = "/etc/systemd/system/docker.socket.d/waggle-setup.conf"
+    private static let waggleDropIn = "/etc/systemd/system/waggle.service.d/waggle-setup.conf"
+    private static let heading = "# Written by 'waggle setup'; 'waggle setup --undo' removes it.\n"
+    /// Docker's unit allows three starts a minute.
+    private static let resetDocker = SetupStep.systemctl(
+        "reset-failed docker.service docker.socket",
+        isOptional: true
+    )
+
+    private(set) var steps: [SetupStep] = []
+    /// Whether dockerd runs and is restarted.
+    private(set) var restartsDocker = false
+
+    /// The files of a setup that are there.
+    static var files: [String] { [unitFile, dockerDropIn, waggleDropIn].filter(Console.exists) }
+    static var hasSystemd: Bool { Console.exists("/run/systemd/system") }
+
+    static func failure(_ why: String, _ advice: String? = nil) -> CommandFailure {
+        CommandFailure(.failed, what: "setup", why: why, advice: advice)
+    }
+
+    /// Throws: `CommandFailure` for a machine that cannot be set up like this.
+    static func setup() throws(CommandFailure) -> SetupPlan {
+        let manual = "export DOCKER_HOST=unix:///run/waggle/waggle.sock instead"
+        guard hasSystemd else { throw failure("systemd does not run on this machine", manual) }
+        guard try SystemdUnit("waggle.service").exists else {
+            throw failure(
+                "waggle.service is not installed",
+                "install the package or the unit first"
+            )
+        }
+        let configuration = SystemConfiguration.read()
+        let (socket, service) = (
+            try SystemdUnit("docker.socket"), try SystemdUnit("docker.service")
+        )
+        guard service.exists else {
+            if Console.exists(DockerSocket.path) {
+                throw failure("\(DockerSocket.path) is in use by another program", manual)
+            }
+            return SetupPlan(steps: serving(as: nil) + starting + [.check(hasEngine: false)])
+        }
+        guard service["ExecStart"].contains("fd://"),
+            socket.streams.contains(where: DockerSocket.paths.contains)
+        else {
+            throw failure(
+                "dockerd does not get \(DockerSocket.path) from docker.socket",
+                "start it with '-H fd://', or \(manual)"
+            )
+        }
+        let engine = configuration["engine"]?["socket"]?.stringValue ?? DockerSocket.path
+        guard configuration["engine"] != .null, DockerSocket.paths.contains(engine) else {
+            throw failure("\(SystemConfiguration.path) does not use Docker as the engine", manual)
+        }
+        let streams = socket.streams.map { DockerSocket.paths.contains($0) ? engineSocket : $0 }
+        let moving = SetupStep.write(
+            path: dockerDropIn,
+            purpose: "dockerd moves to \(engineSocket)",
+            text: heading + "[Socket]\n" + ([""] + streams).map { "ListenStream=\($0)\n" }.joined()
+        )
+        let stopping = [.systemctl("stop docker.socket docker.service"), resetDocker]
+        return SetupPlan(
+            steps: [moving] + serving(as: socket) + stopping + starting + [
+                .systemctl("start docker.socket docker.service"), .check(hasEngine: true),
+            ],
+            restartsDocker: service.isActive
+        )
+    }
+
+    /// `docker`: Docker's socket unit, whose owner and mode the new one gets; nil for root alone.
+    private static func serving(as docker: SystemdUnit?) -> [SetupStep] {
+        let access = ["SocketUser", "SocketGroup", "SocketMode"].compactMap { key in
+            docker.flatMap { $0[key].isEmpty ? nil : "\(key)=\($0[key])\n" }
+        }
+        let socket = """
+            [Unit]
+            Description=Waggle at Docker's socket
+            Before=docker.service
+
+            [Socket]
+            ListenStream=\(DockerSocket.path)
+            Service=waggle.service
+            \(docker == nil ? "SocketMode=0600\n" : access.joined())
+            [Install]
+            WantedBy=sockets.target
+
+            """
+        var service = "[Unit]\nWants=\(unit)\nAfter=\(unit)\n"
+        if docker != nil {
+            service += "\n[Service]\nEnvironment=WAGGLE_ENGINE_SOCKET=\(engineSocket)\n"
+        }
+        let users = docker == nil ? "root" : "the same users"
+        return [
+            .write(
+                path: unitFile,
+                purpose: "Waggle answers at \(DockerSocket.path), for \(users)",
+                text: heading + socket
+            ),
+            .write(
+                path: waggleDropIn,
+                purpose: "Waggle uses the new sockets",
+                text: heading + service
+            ),
+        ]
+    }
+
+    /// A socket cannot start while its service runs; the restart starts it in between.
+    private static let starting: [SetupStep] = [
+        .systemctl("daemon-reload"), .systemctl("enable \(unit)"),
+        .systemctl("restart waggle.service"),
+    ]
+
+    /// `startsDocker`: nil to start dockerd if it runs now or starts with the machine.
+    static func undo(startsDocker: Bool? = nil) throws(CommandFailure) -> SetupPlan {
+        let disabling = SetupStep.systemctl("disable \(unit)", isOptional: true)
+        let removals = files.map { SetupStep.remove(path: $0) }
+        guard hasSystemd else { return SetupPlan(steps: [disabling] + removals) }
+        let service = try SystemdUnit("docker.service")
+        let hasDocker = service.exists && files.contains(dockerDropIn)
+        var steps = [disabling, .systemctl("stop \(unit)", isOptional: true)]
+        if hasDocker { steps += [.systemctl("stop docker.socket docker.service"), resetDocker] }
+        steps += removals
+        // Unless dockerd was moved, the socket is still its own.
+        if hasDocker || !service.exists {
+            steps += [DockerSocket.path, engineSocket].map { .removeSocket(path: $0) }
+        }
+        steps.append(.systemctl("daemon-reload"))
+        // Waggle looks for the engine's socket when it starts, and Docker must not depend on it.
+        if hasDocker { steps.append(.systemctl("start docker.socket")) }
+        steps.append(.systemctl("try-restart waggle.service", isOptional: true))
+        if hasDocker, startsDocker ?? (service.isActive || service["UnitFileState"] == "enabled") {
+            steps.append(.systemctl("start docker.service"))
+        }
+        return SetupPlan(steps: steps, restartsDocker: hasDocker && service.isActive)
+    }
+}
