@@ -28,6 +28,9 @@ DAEMONS ?= 50
 # The commit whose managers an upgrade begins with.
 FROM ?= 5ad6872d
 
+# The scenarios of `make test-machine`; all by default.
+SCENARIOS ?=
+
 # What is simulated: gossip, tables or all.
 PART ?= all
 
@@ -41,7 +44,7 @@ SEEDS ?= 2000
 # intermediate code refuses. What comes of it runs.
 WITHOUT_VERIFIER := -Xswiftc -Xfrontend -Xswiftc -disable-llvm-verify
 
-.PHONY: help run demo deb test test-peers test-release test-upgrade steady bench soak cluster-soak swarm-soak managers-soak scale ring simulate mutations fuzz asan tsan format lint build install clean
+.PHONY: help run demo deb test test-peers test-release test-machine test-upgrade steady bench soak cluster-soak swarm-soak managers-soak scale ring simulate mutations fuzz asan tsan format lint build install clean
 
 help: ## list these targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -74,6 +77,11 @@ test-peers: ## tests with real processes, and with serf, memberlist, dockerd, po
 test-release: ## tests that need the optimised executable or its package: counts, floods, scale, mutations
 	@.ci/install release
 	@.ci/tests release
+
+test-machine: deb ## install the package on Debian 13 guests and run SCENARIOS there; as root
+	@.ci/install machine
+	@.ci/tools
+	@Tests/Scripts/machine/run .build-deb/waggle_*.deb $(SCENARIOS)
 
 test-upgrade: build ## upgrade the managers of a swarm from the commit FROM while users write; say what was lost; as root
 	@.ci/install peers
@@ -129,8 +137,9 @@ tsan: install ## run the tests under the thread sanitizer
 format: ## rewrite the sources in the house format
 	swift format -i --configuration $(CONFIGURATION) -r Sources Tests
 
-lint: ## check the format without changing anything
+lint: ## check the format and the scripts without changing anything
 	swift format lint --strict --configuration $(CONFIGURATION) -r Sources Tests
+	shellcheck --external-sources --source-path=SCRIPTDIR .ci/tools $$(find Tests/Scripts -type f)
 
 clean: ## remove everything that was built
-	rm -rf .build .build-asan .build-tsan .build-fuzz .build-deb .build-upgrade
+	rm -rf .build .build-asan .build-tsan .build-fuzz .build-deb .build-upgrade .build-tools .build-machine

@@ -1,0 +1,123 @@
+# shellcheck shell=bash
+# Emulated guests for the scenarios. Guest N is nodeN at 192.0.2.N and sees $work/share at /mnt. The guests and a
+# client at 192.0.2.254 share a bridge in a network namespace with no other interface, so nothing leads out.
+#
+# shellcheck disable=SC2016 # The guests expand the variables of their commands.
+# `image` is the directory of make-image, `work` one for this scenario, and `space` the namespace's name.
+declare image work space
+
+# Runs a program beside the guests.
+client() { ip netns exec "$space" "$@"; }
+
+ssh_options() {
+    printf '%s\n' "IdentityFile $image/key" 'User root' 'BatchMode yes' 'StrictHostKeyChecking no' 'LogLevel error' \
+        'UserKnownHostsFile /dev/null' 'KexAlgorithms curve25519-sha256' 'ConnectTimeout 30' 'ServerAliveInterval 20'
+}
+
+# Runs a shell command in a guest: on N COMMAND.
+on() { client ssh -n -F "$work/ssh" "192.0.2.$1" "set -e; $2"; }
+
+make_network() {
+    ssh_options > "$work/ssh"
+    ip netns add "$space"
+    printf '%s\n' 'link set lo up' 'link add lan up type bridge' 'address add 192.0.2.254/24 dev lan' | client ip -batch -
+    for n in 1 2; do
+        client ip tuntap add "tap$n" mode tap
+        client ip link set "tap$n" master lan up
+    done
+}
+
+# Powers guests on, with the disks that they had, and waits until they have booted.
+boot() {
+    local n masks
+    # These take minutes under emulation; dockerd loads its own AppArmor profile.
+    masks=$(printf ' systemd.mask=%s.service' apparmor modprobe@{drm,efi_pstore,configfs,fuse})
+    for n; do
+        [ -e "$work/node$n.qcow2" ] || qemu-img create -q -f qcow2 -F raw -b "$image/disk.raw" "$work/node$n.qcow2"
+        client qemu-system-x86_64 -accel tcg -cpu Westmere -smp 1 -m 2048 -nodefaults -display none \
+            -daemonize -pidfile "$work/node$n.pid" -serial "file:$work/node$n.log" \
+            -kernel "$image/vmlinuz" -initrd "$image/initrd.img" \
+            -append "root=/dev/vda rw console=ttyS0 quiet mitigations=off net.ifnames=0 systemd.hostname=node$n$masks" \
+            -drive "file=$work/node$n.qcow2,if=virtio" -device virtio-rng-pci \
+            -virtfs "local,path=$work/share,mount_tag=share,security_model=none,readonly=on" \
+            -netdev "tap,id=lan,ifname=tap$n,script=no,downscript=no" \
+            -device "virtio-net-pci,netdev=lan,mac=52:54:00:00:00:0$n,romfile="
+    done
+    for n; do eventually "node$n has booted" has_booted "$n" none; done
+}
+
+# Whether a guest is up, after another boot than this one: has_booted N BOOT_ID.
+has_booted() {
+    on "$1" "! grep -q $2 /proc/sys/kernel/random/boot_id" && on "$1" 'systemctl is-system-running --wait | grep -E "running|degraded"'
+}
+
+restart_machine() {
+    local before
+    before=$(on "$1" 'cat /proc/sys/kernel/random/boot_id')
+    on "$1" 'systemctl reboot' || true
+    eventually "node$1 has rebooted" has_booted "$1" "$before"
+}
+
+cut_power() {
+    local n pid
+    for n; do
+        pid=$(cat "$work/node$n.pid" 2> /dev/null) || continue
+        if grep -qsa "node$n.qcow2" "/proc/$pid/cmdline"; then kill -KILL "$pid"; fi
+        while grep -qsa "node$n.qcow2" "/proc/$pid/cmdline"; do sleep 0.2; done
+        rm -f "$work/node$n.pid"
+    done
+}
+
+# Ends the scenario unless a command succeeds: check WHAT COMMAND...
+check() {
+    "${@:2}" > "$work/output" 2>&1 || give_up "$1"
+    echo "ok $((SECONDS / 60)) min: $1"
+}
+
+# The same for a command that succeeds within ten minutes; emulation is slow.
+eventually() {
+    local end=$((SECONDS + 600))
+    until "${@:2}" > "$work/output" 2>&1; do
+        [ "$SECONDS" -lt "$end" ] || give_up "$1"
+        sleep 2
+    done
+    echo "ok $((SECONDS / 60)) min: $1"
+}
+
+give_up() {
+    echo "FAILED: $1"
+    tail -n 20 "$work/output"
+    on 1 'journalctl -n 30 --no-pager -u waggle -u docker' || true
+    exit 1
+}
+
+not() { ! "$@"; }
+
+# Whether a web server answers the client: answers ADDRESS:PORT.
+answers() { client curl --noproxy '*' -fs -m 5 "http://$1/hostname"; }
+
+# Installs the package, the current client, and an image `nginx` that is busybox's web server.
+install_package() {
+    local n
+    for n; do
+        check "node$n installs the package" on "$n" '
+            install /mnt/docker /usr/local/bin/
+            before=$(systemctl show -p MainPID docker)
+            apt-get install -y -qq /mnt/waggle.deb
+            [ "$(systemctl show -p MainPID docker)" = "$before" ]
+            waggle status
+            mkdir -p /tmp/box/bin && cp /usr/bin/busybox /tmp/box/bin/ && ln -s busybox /tmp/box/bin/sh
+            tar -C /tmp/box -c . | docker import -c "CMD [\"/bin/busybox\", \"httpd\", \"-f\", \"-h\", \"/etc\"]" - nginx
+            docker tag nginx nginx:1.27'
+    done
+}
+
+# Runs `waggle setup` on guests and makes them a swarm with a service on each, published at port 8080.
+make_swarm() {
+    local n
+    for n; do check "node$n is set up" on "$n" 'waggle setup --yes'; done
+    check "the swarm is created" on 1 'docker swarm init && docker network create -d overlay shop'
+    if [ $# -gt 1 ]; then check "node2 joins" on 2 "$(on 1 'docker swarm join-token worker | grep docker')"; fi
+    check "a service is created" on 1 'docker service create -d --name web --network shop -p 8080:80 --mode global --stop-signal KILL nginx'
+    for n; do eventually "node$n answers" answers "192.0.2.$n:8080"; done
+}
