@@ -5,7 +5,7 @@ import LinuxSystem
 /// Who may use the routes that lead to the container engine or the swarm.
 ///
 /// These routes are for root and for those whom the engine's own socket admits, so that Waggle's
-/// socket gives nobody else the engine.
+/// socket does not open the engine to other users.
 struct EngineAccess: Sendable {
     private static let statusBytesMax = 65_536
 

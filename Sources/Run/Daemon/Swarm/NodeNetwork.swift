@@ -94,6 +94,7 @@ struct NodeNetwork: Sendable {
             while former == nil, ContinuousClock.now < end,
                 (try? await engine.proxy(within: .seconds(1))) == nil
             {
+                // Nothing announces a new socket file, so this polls.
                 try await Task.sleep(for: .milliseconds(250))
             }
             taken += await engine.subnets(within: max(end - .now, .seconds(1)))
