@@ -42,6 +42,7 @@ final class PortSwarm: Sendable {
         port = try ManagerPort(
             listen: Loopback.own(),
             identity: PortIdentity(founding.identity),
+            log: founding.consensus,
             limits: limits,
             hooks: ManagerPort.Hooks(
                 propose: { commands, end in

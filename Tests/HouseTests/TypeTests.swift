@@ -5,7 +5,8 @@ struct TypeTests {
     /// Types that may exceed a limit, by reason.
     private static let exceptions: [String: Set<String>] = [
         "a list of figures that one report prints": [
-            "MembershipCounts", "Observations", "RaftCounts", "RaftFigures", "Serf.Counts",
+            "MembershipCounts", "Observations", "RaftCounts", "RaftFigures", "RaftNodeStatus",
+            "Serf.Counts",
             "StatusReport", "TableObservations", "NetworkDB.Counts",
         ],
         "a list of settings, each read by itself": [

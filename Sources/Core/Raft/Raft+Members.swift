@@ -128,3 +128,18 @@ extension Raft {
         return bound
     }
 }
+
+extension Raft {
+    /// The members that do not store this leader's entries now; empty on other nodes.
+    package var notReplicating: Set<RaftID> {
+        var members: Set<RaftID> = []
+        guard role == .leader else { return members }
+        for peer in peers where peer.id != id {
+            let isSilent = !peer.isActive && !peer.wasActive
+            // One that is short of space says the same as one whose disk hangs, but keeps up.
+            let isStuck = peer.isStalled && peer.match < log.committed
+            if isSilent || isStuck || peer.countsFrom != nil { members.insert(peer.id) }
+        }
+        return members
+    }
+}

@@ -87,11 +87,14 @@ package final class ManagerPort: Sendable {
 
     /// Opens the port; nodes are asked to come again until `handle` gave it a state.
     ///
+    /// `log`: the identity of the manager's log, which new managers get.
+    ///
     /// Throws: `SystemError` if the port cannot be opened, and faults of an identity whose texts do
     /// not belong together.
     package init(
         listen: SocketEndpoint,
         identity: PortIdentity,
+        log: ClusterIdentity? = nil,
         limits: PortLimits = PortLimits(),
         hooks: Hooks
     ) throws {
@@ -101,7 +104,8 @@ package final class ManagerPort: Sendable {
         self.inbox = inbox
         endpoint = sockets.endpoint
         thread = try PinnedThread(name: "waggle-port") { [counters] in
-            var loop = PortLoop(sockets, context, limits, hooks, inbox, counters)
+            let dispatch = Dispatch(log: log, seed: KernelRandom.uint64())
+            var loop = PortLoop(sockets, context, limits, hooks, inbox, counters, dispatch)
             loop.run()
         }
     }

@@ -16,7 +16,7 @@ struct PortLoop: ~Copyable {
     let hooks: ManagerPort.Hooks
     let inbox: PortInbox
     let counters: PortCounters
-    var dispatch = Dispatch(seed: KernelRandom.uint64())
+    var dispatch: Dispatch
     var table = PortLinkTable()
     /// The readers of logs, and the connections on which nodes send them.
     var logs: [LogID: (pipe: LogPipe, link: PortLink?)] = [:]
@@ -35,8 +35,10 @@ struct PortLoop: ~Copyable {
         _ limits: PortLimits,
         _ hooks: ManagerPort.Hooks,
         _ inbox: PortInbox,
-        _ counters: PortCounters
+        _ counters: PortCounters,
+        _ dispatch: consuming Dispatch
     ) {
+        self.dispatch = dispatch
         self.sockets = sockets
         self.context = context
         self.limits = limits

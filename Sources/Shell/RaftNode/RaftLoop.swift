@@ -173,6 +173,7 @@ struct RaftLoop: ~Copyable {
             connections.follow(raft.membership.members)
         }
         status.reachable = connections.reachable
+        status.notReplicating = raft.notReplicating
         status.faults = connections.faults
         status.isRepairing = raft.isRepairing
         inbox.publish(status)
@@ -246,7 +247,7 @@ struct RaftLoop: ~Copyable {
             switch news {
             case .received(.raft(let message)):
                 status.counts.messagesTaken += 1
-                status.note(message, of: settings.cluster)
+                status.note(message, to: settings.id, of: settings.cluster)
                 raft.handle(.received(admitted(message)), at: now)
             case .received(.snapshot(let message)):
                 status.counts.messagesTaken += 1

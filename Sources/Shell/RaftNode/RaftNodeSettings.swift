@@ -76,6 +76,8 @@ package struct RaftNodeStatus: Hashable, Sendable {
     ///
     /// A host that falls silent is removed within about three seconds.
     package var reachable: Set<RaftID> = []
+    /// The members that do not store this node's entries while it leads.
+    var notReplicating: Set<RaftID> = []
     /// Why other members cannot be reached.
     package var faults: [RaftID: PeerFault] = [:]
     /// What this node last reported of members while it led.
@@ -87,13 +89,21 @@ package struct RaftNodeStatus: Hashable, Sendable {
     package var counts = RaftNodeCounts()
     /// Managers of another cluster, or of another epoch of this one; their messages are ignored.
     package private(set) var strangers: [RaftID: ClusterIdentity] = [:]
+    /// Another log that has this node among its members.
+    package private(set) var invitation: ClusterIdentity?
 
     private static let strangersMax = 16
 
     package init() {}
 
-    mutating func note(_ message: RaftMessage, of cluster: ClusterIdentity) {
+    /// The voters that are connected and store the log; a new member votes once it has all of it.
+    package var replicating: Set<RaftID> {
+        reachable.intersection(membership.voters).subtracting(notReplicating)
+    }
+
+    mutating func note(_ message: RaftMessage, to own: RaftID, of cluster: ClusterIdentity) {
         if message.cluster == cluster { return }
+        if message.to == own { invitation = message.cluster }
         guard strangers[message.from] != nil || strangers.count < Self.strangersMax else { return }
         strangers[message.from] = message.cluster
     }

@@ -88,11 +88,11 @@ package struct DockerNode: Sendable {
                     + "cluster state. Please run this command on a manager node or promote the "
                     + "current node to a manager."
             )
-        case .pending:
+        case .pending(let reason):
             throw DockerFault(
                 503,
                 "This node is not a swarm manager. Manager is being prepared or has trouble "
-                    + "connecting to the cluster."
+                    + "connecting to the cluster: \(reason)"
             )
         case .locked: throw DockerFault(503, Self.lockedText)
         }

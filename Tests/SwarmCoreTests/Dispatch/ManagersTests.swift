@@ -5,7 +5,7 @@ import Testing
 
 @Suite("What managers ask of each other")
 struct ManagersTests {
-    private static let log = ClusterIdentity(high: 1, low: 2, epoch: 3)
+    private static let log = Reception.log
     private static let offer = ManagerStatus(raftID: RaftID(0), address: "10.0.0.2:2377")
 
     /// A manager in front of a swarm with a log, and a node that is to be a second one.
@@ -47,6 +47,17 @@ struct ManagersTests {
             places.insert(status.raftID)
         }
         #expect(places.count == 2 && !places.contains(RaftID(0)))
+    }
+
+    @Test("after a recovery no manager gets the identity of the old log")
+    func recovered() throws {
+        var reception = try Self.reception()
+        let new = ClusterIdentity(high: 1, low: 2, epoch: 2)
+        reception.dispatch = Dispatch(log: new, seed: 1)
+        let state = reception.cluster.state
+        reception.dispatch.handle(.applied(state, nil, isLeading: true), at: reception.now)
+        let link = try reception.connect(try node(), as: .manager)
+        #expect(try reception.say(.enlist(Self.offer), on: link).first?.refusal?.kind == .later)
     }
 
     @Test("a worker's certificate, and a node that is a worker, get no place")
@@ -130,7 +141,7 @@ struct ManagersTests {
 
     @Test("a manager that has learnt nothing yet takes connections")
     func joining() throws {
-        var dispatch = Dispatch(seed: 1)
+        var dispatch = Dispatch(log: Self.log, seed: 1)
         let link = Dispatch.LinkID(1)
         let peer = Dispatch.Peer(node: try #require(NodeID("a")), role: .manager)
         dispatch.handle(.opened(link, peer, address: ""), at: .zero)

@@ -9,9 +9,10 @@ import Testing
 struct Reception: ~Copyable {
     static let workerToken = "SWMTKN-1-digest-worker"
     static let managerToken = "SWMTKN-1-digest-manager"
+    static let log = ClusterIdentity(high: 1, low: 2, epoch: 1)
 
     var cluster: TestCluster
-    var dispatch = Dispatch(seed: 1)
+    var dispatch = Dispatch(log: Self.log, seed: 1)
     private(set) var now = Moment(nanoseconds: 1_000_000_000)
     private(set) var sent: [Dispatch.LinkID: [DispatchMessage]] = [:]
     private(set) var closed: Set<Dispatch.LinkID> = []

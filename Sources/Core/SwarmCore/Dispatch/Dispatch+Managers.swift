@@ -11,7 +11,8 @@ extension Dispatch {
         guard peer.role == .manager, state.find(peer.node)?.value.role == .manager else {
             return refuse(id, .invalid, Self.isNoManager)
         }
-        guard let log = state.cluster?.value.consensus else {
+        // After a recovery, the state has the identity of the old log until the leader corrects it.
+        guard let log = leader.log, state.cluster?.value.consensus == log else {
             return refuse(id, .later, "the manager is starting; try again")
         }
         guard let endpoint = SocketEndpoint(offer.address), !endpoint.address.isUnspecified,
@@ -105,6 +106,8 @@ extension Node {
 
 /// The manager that leads, as one that does not lead knows it.
 struct KnownLeader {
+    /// The log that it leads.
+    var log: ClusterIdentity?
     var id: RaftID?
     private var node: NodeID?
 

@@ -1,5 +1,6 @@
 package import Base
 import DequeModule
+package import Raft
 
 /// A manager's sessions with nodes: who may join, what each node has to run, and what it reports.
 ///
@@ -29,8 +30,10 @@ package struct Dispatch: ~Copyable, Engine {
     private var nextLook = Moment.distantFuture
     private var outputs = Deque<Output>()
 
-    /// `seed`: a random number for new ids.
-    package init(seed: UInt64) {
+    /// `log`: the identity of this manager's log; nil if no other manager will join it. `seed`: a
+    /// random number for new ids.
+    package init(log: ClusterIdentity?, seed: UInt64) {
+        leader.log = log
         idGenerator = IDGenerator(seed: seed)
     }
 

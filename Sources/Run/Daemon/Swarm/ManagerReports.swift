@@ -15,7 +15,7 @@ struct ManagerReports: Sendable {
     /// Works until the consensus ends by itself, or until it is cancelled.
     func run() async {
         var told: Set<String> = []
-        while !Task.isCancelled, manager.failure == nil {
+        while !Task.isCancelled, manager.failure == nil, manager.rightLog == nil {
             let news = Set(news(manager.raft.status))
             for text in news.subtracting(told).sorted() { logger.warning("\(text)") }
             told = news

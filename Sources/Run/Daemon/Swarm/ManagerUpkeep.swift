@@ -90,6 +90,8 @@ struct ManagerUpkeep: Sendable {
     }
 
     private func assignRoles(in state: ClusterState) async {
+        // The places in a recovered state are those of the old log.
+        guard state.cluster?.value.consensus == manager.log.consensus else { return }
         let status = manager.raft.status
         let members = status.membership.members.map { id in
             RolePlan.Member(

@@ -74,7 +74,12 @@ final class SwarmManager: Sendable {
                     named: "\(node)"
                 )
             }
-            port = try ManagerPort(listen: listen, identity: member.identity.port, hooks: hooks)
+            port = try ManagerPort(
+                listen: listen,
+                identity: member.identity.port,
+                log: log.consensus,
+                hooks: hooks
+            )
         } catch let error as SystemError {
             throw PortProblem(listen: listen, error: error)
         }
@@ -167,6 +172,20 @@ final class SwarmManager: Sendable {
             + "\"docker node demote \(name)\" and then \"docker node promote \(name)\" on another one"
     }
 
+    /// Whether this manager has received the swarm's state, or began with it.
+    var hasState: Bool {
+        state.isComplete(for: node, at: log.raftID, members: raft.status.membership)
+    }
+
+    /// The log of the other managers, if this one was given the identity of an earlier log.
+    ///
+    /// Its own log is empty then, so it can take that identity and keep its place.
+    var rightLog: SwarmFolder.LogIdentity? {
+        let status = raft.status
+        guard status.last == .zero, let other = status.invitation else { return nil }
+        return SwarmFolder.LogIdentity(raftID: log.raftID, consensus: other)
+    }
+
     var state: ClusterState { board.value.state }
     var isLeading: Bool { board.value.isLeading }
 
@@ -186,7 +205,7 @@ final class SwarmManager: Sendable {
                 id: other.id,
                 address: place.address,
                 isLeader: place.raftID == view.leader,
-                isReachable: place.raftID == log.raftID || status.reachable.contains(place.raftID)
+                isReachable: status.replicating.contains(place.raftID)
             )
         }
     }
@@ -233,15 +252,14 @@ final class SwarmManager: Sendable {
     private func register() async {
         let status = ManagerStatus(raftID: log.raftID, address: address)
         for await view in board.values() where view.leader != nil {
-            var commands: [Command] = []
-            if view.isLeading, view.state.cluster?.value.consensus != log.consensus {
-                commands.append(.setConsensus(log.consensus))
-            }
-            if !commands.isEmpty || view.state.node(node)?.manager != status {
-                guard view.state.node(node)?.role == .manager else { continue }
-                commands.append(.setManager(node, status))
-            }
-            if commands.isEmpty { return }
+            let commands = view.state.registration(
+                of: node,
+                as: status,
+                in: log.consensus,
+                members: raft.status.membership,
+                isLeading: view.isLeading
+            )
+            if commands.isEmpty { continue }
             // What fails is missing in the next state, so it is proposed again.
             _ = try? await apply(commands)
         }

@@ -57,7 +57,7 @@ extension SwarmService {
         let orders = membership?.session.orders
         let isManager = member.isManager
         await wait {
-            orders?.value.assignment != nil && (!isManager || manager?.board.value.leader != nil)
+            orders?.value.assignment != nil && (!isManager || manager?.hasState == true)
         }
         logger.info("joined a swarm", metadata: ["node": "\(joined.node)"])
     }

@@ -22,6 +22,14 @@ extension SwarmService {
                 switch (identity.role, manager) {
                 case (.manager, nil): await becomeManager(session)
                 case (.manager, let manager?):
+                    if let log = manager.rightLog {
+                        await endManager()
+                        try settings.folder.removeLog()
+                        var member = session.member
+                        member.identity = identity
+                        begin(try await open(member, log: log))
+                        continue
+                    }
                     guard let failure = manager.failure else {
                         try manager.renew(identity)
                         continue

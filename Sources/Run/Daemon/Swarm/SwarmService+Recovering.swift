@@ -46,7 +46,11 @@ extension SwarmService {
             throw error
         }
         try start(member, isNew: false)
-        await wait(milliseconds: Self.aloneMilliseconds) { manager?.isLeading ?? false }
+        await wait(milliseconds: Self.aloneMilliseconds) {
+            guard let manager, manager.isLeading else { return false }
+            // The new identity of the log changes the other managers' versions.
+            return manager.state.cluster?.value.consensus == manager.log.consensus
+        }
         guard let manager, manager.isLeading else { throw DockerFault.noLeader }
         let own = member.identity.node
         let others = manager.state.allNodes.filter {

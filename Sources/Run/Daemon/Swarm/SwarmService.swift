@@ -194,7 +194,9 @@ actor SwarmService {
         node.address = membership.address
         node.authority = authority(of: manager?.state.cluster)
         let orders = membership.session.orders.value
-        if let manager, manager.failure == nil {
+        if let manager, manager.failure == nil, !manager.hasState {
+            node.membership = .pending("this manager has not received the swarm's state yet")
+        } else if let manager, manager.failure == nil {
             node.membership = .manager
             node.managers = manager.members
             node.problem = orders.removal ?? manager.problem ?? ""

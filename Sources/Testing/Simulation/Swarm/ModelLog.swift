@@ -28,7 +28,7 @@ extension SwarmWorld {
             at: now,
             seed: generator.next()
         )
-        manager.dispatch = Dispatch(seed: generator.next())
+        manager.dispatch = Dispatch(log: nil, seed: generator.next())
         tell(.applied(manager.store.state, nil, isLeading: true), manager)
         work(manager)
     }

@@ -22,7 +22,7 @@ extension SwarmWorld {
         manager.store = ClusterStore(known ?? firstState)
         manager.told = .zero
         member.start(seed: generator.next(), at: now)
-        manager.dispatch = Dispatch(seed: generator.next())
+        manager.dispatch = Dispatch(log: SwarmMember.cluster, seed: generator.next())
         report(manager)
         register(place)
     }
