@@ -42,6 +42,26 @@ struct ManagersTests {
         }
     }
 
+    @Test("a manager that does not lead does not hide the leader's refusal of a token")
+    func refusedThroughFollower() async throws {
+        try await PortSwarm.run { swarm in
+            try await OtherManager.run(in: swarm) { other in
+                let old = swarm.founding.commands.lazy.compactMap { command -> String? in
+                    guard case .createCluster(let new) = command else { return nil }
+                    return new.rootCA.renewed(worker: true, manager: false).workerToken
+                }.first
+                let fault = await #expect(throws: JoinFault.self) {
+                    try await JoinCall.join(
+                        managers: [other.address],
+                        token: old ?? "",
+                        within: .seconds(Patience.seconds)
+                    )
+                }
+                #expect(fault?.description.hasPrefix("invalid join token") == true)
+            }
+        }
+    }
+
     @Test("a connection for the managers' log leaves the port with all that came on it")
     func adopted() async throws {
         try await PortSwarm.run { swarm in

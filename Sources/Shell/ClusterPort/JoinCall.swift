@@ -100,6 +100,9 @@ package enum JoinCall {
                 do throws(JoinFault) {
                     return try question(ManagerCall(manager, until: limit, port: defaultPort))
                 } catch {
+                    // Only the leader refuses, so no other manager has a better answer.
+                    if case .refused = error { throw error }
+                    if case .clock = error { throw error }
                     if case .postponed(_, let leader) = error, !leader.isEmpty {
                         others.prepend(leader)
                     }
@@ -141,7 +144,7 @@ package enum JoinFault: Error, Hashable, CustomStringConvertible {
             "invalid join token: it is not complete; copy it from \"docker swarm join-token"
                 + " worker\" on a manager"
         case .address(let manager):
-            "\(manager) is no address of a manager; give one such as 10.0.0.1:2377"
+            "invalid manager address \"\(manager)\": expected HOST:PORT"
         case .silent(let manager, let reason):
             "no manager answers at \(manager): \(reason); check the address, and that firewalls let"
                 + " its port through"

@@ -80,8 +80,8 @@ extension Dispatch {
         let isManager = Self.isSame(request.token, cluster.rootCA.managerToken)
         let isWorker = Self.isSame(request.token, cluster.rootCA.workerToken)
         guard isManager || isWorker else {
-            let reason = "the join token is not valid, or not any more; a manager shows the current"
-            return refuse(id, .invalid, reason + " one with \"docker swarm join-token worker\"")
+            let reason = "invalid join token: it is wrong or was rotated; get the current one with"
+            return refuse(id, .invalid, reason + " \"docker swarm join-token worker\"")
         }
         if let node = state.node(requesting: request.request) {
             return put(.send(id, .joined(grant(node.id, node.certificate.certificate))))
