@@ -272,8 +272,8 @@ struct ConfigurationFileTests {
                 "found a list; allowed is a list of one upstream or more"
             ),
             (
-                #"{"dns": {"profile": "Docker"}}"#, "dns.profile",
-                #"found "Docker"; allowed is one of waggle, docker"#
+                #"{"dns": {"profile": "Moby"}}"#, "dns.profile",
+                #"found "Moby"; allowed is one of waggle, docker"#
             ),
             (
                 #"{"dns": {"ttl": {"task": -1}}}"#, "dns.ttl.task",
@@ -497,5 +497,16 @@ struct ConfigurationWatchTests {
         #expect(
             changed.keysAwaitingRestart(running: standard) == ["metrics.nameSample", "log.queries"]
         )
+    }
+}
+
+@Suite("Configuration: letter case")
+struct ConfigurationCaseTests {
+    @Test("words from a fixed list match in any letter case")
+    func words() throws {
+        let text = #"{"log": {"level": "DEBUG", "format": "Json"}, "gossip": {"profile": "WAN"}}"#
+        let configuration = try load(text, environment: ["WAGGLE_CLUSTER_INIT": "True"])
+        #expect(configuration.log.level == .debug && configuration.log.format == .json)
+        #expect(configuration.gossip?.profile == .wan && configuration.cluster?.begins == true)
     }
 }

@@ -94,7 +94,7 @@ extension SimulateCommand {
             guard (0...ClusterPlan.tasksMax).contains(tasks) else {
                 throw wrong("\(tasks) tasks", "give from 0 to \(ClusterPlan.tasksMax)")
             }
-            guard let strategy = ClusterPlan.Strategy(rawValue: strategy) else {
+            guard let strategy = ClusterPlan.Strategy(named: strategy) else {
                 throw wrong("\(self.strategy): no such strategy", "name spread, binpack or random")
             }
             guard (1...1_000_000).contains(seeds), (1...86_400).contains(seconds) else {

@@ -77,7 +77,7 @@ struct SimulateCommand: ParsableCommand {
         }
 
         private func checked() throws -> (Scenario, [Preset]) {
-            guard let scenario = Scenario(rawValue: scenario) else {
+            guard let scenario = Scenario(named: scenario) else {
                 let known = Scenario.allCases.map(\.rawValue).joined(separator: ", ")
                 throw wrong("\(self.scenario): no such scenario", "name one of \(known)")
             }

@@ -96,7 +96,7 @@ extension SimulateCommand {
             plan.isCertain = true
             plan.faults = []
             for name in faults.split(separator: ",") where name != "none" {
-                guard let kind = RaftFaultKind(rawValue: String(name)) else {
+                guard let kind = RaftFaultKind(named: name) else {
                     let known = RaftFaultKind.allCases.map(\.rawValue).joined(separator: ", ")
                     throw wrong("\(name): no such fault", "name some of \(known), or none")
                 }

@@ -60,7 +60,7 @@ extension SimulateCommand {
             func wrong(_ why: String, _ advice: String) -> CommandFailure {
                 SimulationOptions.wrong("simulate tables", why, advice)
             }
-            guard let scenario = TableScenario(rawValue: scenario) else {
+            guard let scenario = TableScenario(named: scenario) else {
                 let known = TableScenario.allCases.map(\.rawValue).joined(separator: ", ")
                 throw wrong("\(self.scenario): no such scenario", "name one of \(known)")
             }

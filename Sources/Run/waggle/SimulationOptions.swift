@@ -63,3 +63,12 @@ struct SimulationOptions: ParsableArguments {
             + "replay with '\(words.joined(separator: " "))'"
     }
 }
+
+extension CaseIterable where Self: RawRepresentable<String> {
+    /// The case with this name, in any letter case.
+    init?(named name: some StringProtocol) {
+        let found = Self.allCases.first { $0.rawValue.lowercased() == name.lowercased() }
+        guard let found else { return nil }
+        self = found
+    }
+}

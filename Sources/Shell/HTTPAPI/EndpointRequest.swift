@@ -8,7 +8,7 @@ extension ServicePort {
     /// `tcp:http:8080` yields `_http._tcp.SERVICE` SRV records; the name is a label of at most 62 bytes.
     package init?(_ text: some StringProtocol) {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false)
-        guard parts.count == 3, let transport = Transport(rawValue: String(parts[0])),
+        guard parts.count == 3, let transport = Transport(rawValue: parts[0].lowercased()),
             parts[1].utf8.count < NameRule.labelBytesMax, NameRule.isLabel(parts[1].utf8),
             parts[2].utf8.allSatisfy({ (48...57).contains($0) }),
             let port = UInt16(parts[2]), port > 0

@@ -77,14 +77,17 @@ package struct ObjectReader: Sendable {
         return text
     }
 
-    /// Throws: `FieldError` unless the value is one of `choices`.
+    /// Returns the one of `choices` that the value is, in any letter case.
+    ///
+    /// Throws: `FieldError` if it is none of them.
     package mutating func choice(_ key: String, of choices: [String]) throws(FieldError) -> String?
     {
         guard let value = value(key) else { return nil }
-        guard case .string(let text) = value, choices.contains(text) else {
+        let text = value.stringValue?.lowercased()
+        guard let choice = choices.first(where: { $0.lowercased() == text }) else {
             throw wrong(key, value, "one of \(choices.joined(separator: ", "))")
         }
-        return text
+        return choice
     }
 
     /// Throws: `FieldError` unless the value is a whole number in `range`.

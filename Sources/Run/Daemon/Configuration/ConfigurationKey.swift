@@ -91,7 +91,7 @@ struct ConfigurationKey {
         case .text: .string(text)
         case .textOrNull: text.isEmpty ? .null : .string(text)
         case .number: Int(text).map { .integer($0) } ?? .string(text)
-        case .truth: ["true": true, "false": false][text] ?? .string(text)
+        case .truth: ["true": true, "false": false][text.lowercased()] ?? .string(text)
         case .list: .strings(Self.elements(text))
         }
     }
