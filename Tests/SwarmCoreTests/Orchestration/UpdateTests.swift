@@ -50,6 +50,27 @@ struct UpdateTests {
         #expect(cluster.state.service(web)?.updateStatus?.state == .completed)
     }
 
+    @Test(
+        "the tasks stay spread over many updates",
+        arguments: [UpdateConfig.Order.stopFirst, .startFirst],
+        [1, 2] as [UInt64]
+    )
+    func spread(order: UpdateConfig.Order, parallelism: UInt64) throws {
+        var cluster = try LedCluster(nodes: ["a", "b", "c"])
+        let web = try cluster.makeService("web") {
+            $0.mode = .replicated(replicas: 3)
+            $0.task.runtime = .container(image: "app:1")
+            $0.update = UpdateConfig()
+            $0.update?.parallelism = parallelism
+            $0.update?.order = order
+        }
+        for _ in 0..<10 {
+            try cluster.run(for: .seconds(10))
+            #expect(Set(cluster.running(web)).count == 3)
+            try cluster.update(web) { $0.task.forceUpdate += 1 }
+        }
+    }
+
     @Test("an update respects its parallelism and its delay")
     func pace() throws {
         var cluster = try updated(to: "app:2", replicas: 6) {

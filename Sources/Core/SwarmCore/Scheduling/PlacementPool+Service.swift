@@ -12,6 +12,8 @@ extension PlacementPool {
         var avoided: [(place: Int, failures: Int)] = []
         /// The maximum number of the service's tasks on a node; 0 for no limit.
         var replicasMax: UInt64 = 0
+        /// The tasks on each node that an update is replacing; they do not count for the spread.
+        var replaced = TaskCounts()
         /// Breaks ties.
         var salt: UInt64 = 0
     }
@@ -19,12 +21,12 @@ extension PlacementPool {
     private var hasBranches: Bool { branches.count > 1 }
 
     /// Adds the service's tasks to the branches, including those on nodes that do not fit.
-    mutating func begin(_ tasks: TaskCounts) {
+    mutating func begin(_ view: View, _ tasks: TaskCounts) {
         if !hasBranches { return }
         tasks.forEach { place, count in
             var branch: Int? = home(of: position(of: place))
             while let number = branch {
-                branches[number].tasks += UInt64(count)
+                branches[number].tasks += UInt64(count - view.replaced[place])
                 branch = branches[number].parent
             }
         }
@@ -142,7 +144,7 @@ extension PlacementPool {
         return PlacementKey.key(
             nodes.loads[place].figures,
             needs,
-            serviceTasks: count,
+            serviceTasks: count - view.replaced[place],
             failures: failures
         )
     }

@@ -48,13 +48,15 @@ extension Scheduler {
         let view = PlacementPool.View(
             avoided: avoided(by: service, group.version, at: turn.time),
             replicasMax: template.value.spec.placement?.replicasMax ?? 0,
+            replaced: group.tasks.first?.isSuccessor == true
+                ? replaced(of: first.value.service ?? .none, in: turn.state) : TaskCounts(),
             salt: (first.value.service ?? .none).mixed ^ first.value.id.mixed
         )
         let isFew = group.tasks.count * 16 < services[service].tasks.total
         let weight = TaskWeight(template)
         let generic = pools[pool].needs.generic
         var generator = SeededGenerator(seed: 0)
-        pools[pool].begin(services[service].tasks)
+        pools[pool].begin(view, services[service].tasks)
         for (number, waiting) in group.tasks.enumerated() {
             if turn.isFull { break }
             let id = waiting.task.value.id
@@ -85,6 +87,22 @@ extension Scheduler {
             pools[pool].place(at: best, view, services[service].tasks, nodes)
         }
         pools[pool].end(nodes)
+    }
+
+    /// Counts the tasks of a service that run until their successor in an update takes over.
+    private func replaced(of service: ServiceID, in state: ClusterState) -> TaskCounts {
+        var counts = TaskCounts()
+        for slot in TaskSlot.places(state.sharedTasks(of: service), byNode: false)
+        where slot.tasks.count > 1 {
+            let standing = slot.standing
+            guard standing.last?.value.cause == .updated else { continue }
+            for task in standing.dropLast() where task.value.observed >= .assigned {
+                if let place = task.value.node.flatMap({ nodes.place(of: $0) }) {
+                    counts.add(1, at: place)
+                }
+            }
+        }
+        return counts
     }
 
     /// Returns the candidates for these needs.
