@@ -26,8 +26,7 @@ package struct Orchestrator: Sendable {
     /// Services and tasks with commands in the current proposal, whose outcome is not known yet.
     private var planned: [ServiceID] = []
     private var plannedTasks: [TaskID] = []
-    /// Where the last turn stopped, so that a service with constant work does not starve the
-    /// others.
+    /// The service that was planned last; all others come before it is planned again.
     private var cursor = ServiceID.first
 
     package init(_ state: ClusterState) {
@@ -120,11 +119,7 @@ package struct Orchestrator: Sendable {
         commands += looseEnds(state, max: max - commands.count)
         var visits = 0
         while commands.count < max, visits < Self.visitsMax {
-            guard let id = dirty.firstKey(from: cursor) else {
-                if cursor == .first || dirty.isEmpty { break }
-                cursor = .first
-                continue
-            }
+            guard let id = dirty.firstKey(after: cursor) ?? dirty.firstKey() else { break }
             cursor = id
             visits += 1
             forget(id)
@@ -194,6 +189,13 @@ extension SortedMap {
     func firstKey(from key: Key? = nil) -> Key? {
         var walk = Iterator(self, from: key)
         return walk.next()?.key
+    }
+
+    /// The first key that is greater than `key`.
+    fileprivate func firstKey(after key: Key) -> Key? {
+        var walk = Iterator(self, from: key)
+        let first = walk.next()?.key
+        return first == key ? walk.next()?.key : first
     }
 }
 

@@ -1,5 +1,10 @@
 /// Replicated services: a fixed number of slots.
 extension ServicePlan {
+    /// A service gets no further slots while this many of its tasks do not run yet.
+    ///
+    /// Otherwise a huge service would fill the queues of managers and nodes for all others.
+    static let startingMax = 10_000
+
     mutating func planSlots(_ places: [TaskSlot], _ replicas: UInt64) {
         let wanted = Int(clamping: replicas)
         var kept = places
@@ -18,7 +23,11 @@ extension ServicePlan {
 
     /// Creates tasks in the lowest free slots, from 1 on.
     mutating func addSlots(_ count: Int, beside places: [TaskSlot]) {
-        var missing = count
+        if count <= 0 { return }
+        let starting = places.count { place in
+            place.tasks.last.map { $0.value.isStanding && $0.value.observed < .running } ?? false
+        }
+        var missing = min(count, Self.startingMax - starting)
         var slot: UInt64 = 0
         var taken = places[...]
         while missing > 0, !isFull {

@@ -87,7 +87,7 @@ struct ServicePlan {
         if let first = givenUp.first {
             let place = first.node.map { "on node \($0)" } ?? "in slot \(first.slot)"
             let others = givenUp.count > 1 ? " and \(givenUp.count - 1) others" : ""
-            let text = "the task \(place)\(others) ended too often, and is not started again"
+            let text = "the task \(place)\(others) reached the restart limit"
             wanted = Reason(.givenUp, text, since: time)
         }
         let reported = service.reason

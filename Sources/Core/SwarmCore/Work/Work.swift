@@ -58,8 +58,8 @@ package struct Work: ~Copyable, Engine {
         var short = 0
         var long = 0
         /// Tasks whose step waits until another one ends.
-        var waiting = Deque<TaskID>()
-        var longWaiting = Deque<TaskID>()
+        var waiting = FairQueue()
+        var longWaiting = FairQueue()
     }
 
     private struct Timer: Comparable {
@@ -332,11 +332,12 @@ package struct Work: ~Copyable, Engine {
             runs[id]?.isParked = true
             return
         }
+        let service = run.task?.service ?? .none
         if step.isLong {
-            if steps.long >= rules.longStepsMax { return steps.longWaiting.append(id) }
+            if steps.long >= rules.longStepsMax { return steps.longWaiting.append(id, of: service) }
             steps.long += 1
         } else {
-            if steps.short >= rules.stepsMax { return steps.waiting.append(id) }
+            if steps.short >= rules.stepsMax { return steps.waiting.append(id, of: service) }
             steps.short += 1
         }
         if let pull { pulls[pull] = [] }
