@@ -20,6 +20,7 @@ package enum DockerAPI {
     ) -> DockerAnswer {
         let call = DockerCall(request: request, state: state, node: node, seed: seed)
         do throws(DockerFault) {
+            try call.checkLists()
             return try call.answer()
         } catch {
             return .reply(.failure(error))

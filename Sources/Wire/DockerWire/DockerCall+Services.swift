@@ -54,6 +54,7 @@ extension DockerCall {
         var spec = try serviceSpec(request.object())
         if spec.annotations.name == "" { spec.annotations.name = GeneratedName.text(for: seed.id) }
         spec.setRegistryAuth(request.registryAuth)
+        try checkTasks(spec, after: nil)
         guard let id = ServiceID(seed.id) else { preconditionFailure("\(seed.id) is no id") }
         return .propose([.createService(id, spec)]) { outcomes in
             let created = DockerReply.json(
@@ -79,9 +80,11 @@ extension DockerCall {
         switch request.parameter("rollback") ?? "" {
         case "", "none": break
         case "previous":
+            if let previous = old.previousSpec { try checkTasks(previous, after: old.spec) }
             return .propose([.rollBackService(old.id, version)]) { Self.reply($0, or: updated) }
         case let other: throw DockerFault(500, "unrecognized rollback option \(other)")
         }
+        try checkTasks(spec, after: old.spec)
         let kept = try keptRegistryAuth(of: old)
         spec.setRegistryAuth(request.registryAuth ?? kept)
         return .propose([.updateService(old.id, version, spec)]) { Self.reply($0, or: updated) }
@@ -117,7 +120,7 @@ extension DockerCall {
         }
         guard isOnHost else { return }
         if spec.attachments.count > 1 {
-            throw DockerFault(400, "a service on the network host can be on no other one")
+            throw DockerFault(400, "--network host cannot be combined with other networks")
         }
         if spec.hasIngressPort {
             throw DockerFault(

@@ -49,6 +49,20 @@ extension ClusterState {
     package var allConfigs: [Config] { configs.map(\.value.value) }
     package var taskCount: Int { tasks.count }
 
+    /// The tasks that all services ask for together; it does not overflow.
+    package var wantedTaskCount: UInt64 {
+        services.reduce(0) { $0 + min(wantedTasks(of: $1.value.value.spec), 1 << 40) }
+    }
+
+    /// The tasks that a service asks for; a job keeps its completed ones.
+    package func wantedTasks(of spec: ServiceSpec) -> UInt64 {
+        switch spec.mode {
+        case .replicated(let count), .replicatedJob(_, let count): count
+        case .global, .globalJob: UInt64(nodes.count)
+        case nil: 0
+        }
+    }
+
     // MARK: Prefixes of ids and names
 
     package func tasks(prefix: TaskID) -> [SwarmTask] {

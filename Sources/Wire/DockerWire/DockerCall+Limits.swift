@@ -1,0 +1,71 @@
+import JSONWire
+import SwarmCore
+
+/// The limits of specs, as in docs/reference/limits.md.
+///
+/// They are checked before a command is proposed, never when it is applied, so managers of
+/// different versions keep the same state. A value above its limit may stay or shrink.
+extension DockerCall {
+    /// The tasks of all services together.
+    private static let tasksMax: UInt64 = 1_000_000
+    /// The entries of each list and map; a port range has one for each port.
+    private static let entriesMax = 20_000
+
+    /// Throws: `DockerFault` if a list in the request's body is too long.
+    func checkLists() throws(DockerFault) {
+        // Each entry has two bytes at least.
+        guard request.body.count > 2 * Self.entriesMax,
+            let body = try? JSONValue(parsing: request.body, limits: .request)
+        else { return }
+        let (name, count) = body.longestList(named: "the request")
+        if count <= Self.entriesMax { return }
+        if request.path.first == "services", let old = rest.first.flatMap({ try? findService($0) }),
+            count <= old.spec.json.longestList(named: "").count
+        {
+            return
+        }
+        throw DockerFault(400, "\(name) has \(count) entries; the limit is \(Self.entriesMax)")
+    }
+
+    /// Throws: `DockerFault` if the services would need too many tasks.
+    func checkTasks(_ spec: ServiceSpec, after old: ServiceSpec?) throws(DockerFault) {
+        let (wanted, before) = (state.wantedTasks(of: spec), old.map(state.wantedTasks) ?? 0)
+        if wanted <= before { return }
+        let others = state.wantedTaskCount - min(before, 1 << 40)
+        if wanted <= Self.tasksMax, others + wanted <= Self.tasksMax { return }
+        throw DockerFault(
+            400,
+            "too many tasks: this service needs \(wanted) and the other services \(others); "
+                + "the limit for a swarm is \(Self.tasksMax)"
+        )
+    }
+
+    /// Throws: `DockerFault` if a setting of the swarm grows beyond its limit.
+    func checkSettings(_ spec: ClusterSpec, after old: ClusterSpec) throws(DockerFault) {
+        let limits: [(name: String, max: UInt64, value: (ClusterSpec) -> UInt64)] = [
+            ("--task-history-limit", 1_000_000, { UInt64(clamping: $0.taskHistoryMax) }),
+            ("--max-snapshots", 10_000, { $0.raft.oldSnapshotsKept }),
+            ("--snapshot-interval", 100_000_000, { $0.raft.snapshotInterval }),
+            ("LogEntriesForSlowFollowers", 100_000_000, { $0.raft.entriesForSlowFollowers }),
+        ]
+        for limit in limits where limit.value(spec) > max(limit.max, limit.value(old)) {
+            throw DockerFault(
+                400,
+                "\(limit.name) is \(limit.value(spec)); the limit is \(limit.max)"
+            )
+        }
+    }
+}
+
+extension JSONValue {
+    /// The list or map with the most entries, in this value or below it.
+    fileprivate func longestList(named name: String) -> (name: String, count: Int) {
+        let inner: [(name: String, count: Int)]
+        switch self {
+        case .array(let elements): inner = elements.map { $0.longestList(named: name) }
+        case .object(let members): inner = members.map { $0.value.longestList(named: $0.key) }
+        default: return (name, 0)
+        }
+        return inner.reduce((name, inner.count)) { $1.count > $0.count ? $1 : $0 }
+    }
+}
