@@ -10,10 +10,10 @@ package enum ScaleDown {
     package static func surplus(
         _ count: Int,
         of tasks: [SwarmTask],
-        spreadOver labels: [String],
+        spreadOver preferences: [String],
         in state: ClusterState
     ) -> [TaskID] {
-        let sources = labels.map { LabelSource($0) }
+        let sources = preferences.map { LabelSource($0) }
         let candidates = tasks.map { task in
             let node = task.node.flatMap { state.find($0) }
             let values = sources.map { source in node.map { source.value(of: $0.value) } ?? "" }

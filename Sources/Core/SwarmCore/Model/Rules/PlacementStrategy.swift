@@ -2,7 +2,7 @@
 ///
 /// The label `waggle.strategy` on a service selects it; the same label on the cluster sets the
 /// default.
-package enum PlacementStrategy: Hashable, Sendable {
+public enum PlacementStrategy: Hashable, Sendable {
     /// The node with the fewest tasks of the service, then with the fewest tasks.
     case spread
     /// The node whose CPUs and memory are reserved to the highest degree.
