@@ -81,7 +81,11 @@ package final class DataPlane: Sendable {
 
     /// Removes all networks, legs and rules, and the gateway bridge, for `swarm leave`.
     package func removeAll() async throws(OverlayProblem) {
-        let problems = await change { $0 = OverlayTables() }
+        let problems = await submit { state in
+            (state.tables, state.isBalancing) = (OverlayTables(), false)
+            // The last look at the kernel may be older than the namespace of the mesh.
+            state.repair = .all
+        }
         if let problem = problems.first { throw problem }
     }
 
