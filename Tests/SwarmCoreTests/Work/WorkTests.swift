@@ -27,6 +27,24 @@ struct WorkTests {
         #expect(world.broken == [])
     }
 
+    @Test(
+        "a restored swarm learns of the end of a task that was stopped or deleted",
+        arguments: [false, true]
+    )
+    func restored(isDeleted: Bool) {
+        var world = WorkWorld(seed: 1, faults: .none)
+        let task = SwarmTask.fake(1)
+        world.add(task)
+        world.run(milliseconds: 1_000)
+        let backup = world.tasks[task.id] ?? task
+        world.want(task.id, .shutdown)
+        world.run(milliseconds: 2_000)
+        if isDeleted { world.reap() }
+        world.add(backup)
+        world.run(milliseconds: 2_000)
+        #expect(world.tasks[task.id]?.observed.isTerminal == true)
+    }
+
     @Test("the exit code decides how a task ends")
     func exits() {
         var world = WorkWorld(seed: 2, faults: .none)

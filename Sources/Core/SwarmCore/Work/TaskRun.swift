@@ -63,6 +63,8 @@ struct TaskRun {
         var isSent = false
         /// Shown once the task runs.
         var note = TaskNote()
+        /// A deleted task that is assigned again; managers learn of it once its containers are gone.
+        var returned: SwarmTask?
     }
 
     let id: TaskID

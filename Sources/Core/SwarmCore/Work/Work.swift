@@ -187,10 +187,14 @@ package struct Work: ~Copyable, Engine {
 
     private mutating func take(_ task: SwarmTask, at now: Moment) {
         var run = runs[task.id] ?? TaskRun(task.id, task, isOld: false)
-        // What managers have deleted does not come back, and its containers are on their way.
-        if run.task == nil { return }
-        // Desired states only rise, so a lower one is outdated.
-        if let known = run.task, known.desired > task.desired { return }
+        // A restored swarm assigns what the lost one had deleted; its containers are on their way.
+        if run.task == nil {
+            runs[task.id]?.reporting.returned = task
+            return
+        }
+        // Desired states only rise, so a lower one is outdated, or from a backup.
+        var task = task
+        if let known = run.task { task.desired = max(task.desired, known.desired) }
         let isNews =
             runs[task.id] == nil || run.task?.desired != task.desired
             || run.task?.observed.isTerminal != task.observed.isTerminal
@@ -210,6 +214,7 @@ package struct Work: ~Copyable, Engine {
 
     /// Managers have deleted the task, so its containers go.
     private mutating func forsake(_ id: TaskID) {
+        runs[id]?.reporting.returned = nil
         guard runs[id]?.task != nil else { return }
         runs[id]?.task = nil
         interrupt(id)
@@ -316,6 +321,7 @@ package struct Work: ~Copyable, Engine {
             reports.add(&run)
         }
         runs[id] = run.isOver ? nil : run
+        if run.isOver, let returned = run.reporting.returned { take(returned, at: now) }
         guard let step, !run.isParked || !step.isForward else { return }
         if now < run.attempts.notBefore {
             timers.insert(Timer(moment: run.attempts.notBefore, task: id))
