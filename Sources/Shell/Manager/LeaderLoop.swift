@@ -47,7 +47,7 @@ struct LeaderLoop: ~Copyable {
     private mutating func lead(in leaderTerm: Term, from state: ClusterState) -> LeaderInbox.News {
         var leader = Leader(
             state,
-            time: .now,
+            time: clock.time,
             at: Clock.now(),
             seed: KernelRandom.uint64()
         )

@@ -34,8 +34,12 @@ package final class Leadership: Sendable {
 
     /// Call it after each applied entry, and when a leadership begins or ends; `leaderTerm` as in
     /// `RaftWatch`.
-    package func handle(_ store: ClusterStore, leaderTerm: Term?) {
+    ///
+    /// `isAlone`: whether this manager is the only voter.
+    package func handle(_ store: ClusterStore, leaderTerm: Term?, isAlone: Bool = true) {
+        let wasAlone = clock.note(store.state, isAlone: isAlone)
         inbox.handle(store, leaderTerm)
+        if isAlone, !wasAlone { inbox.reported(.calendar(.now)) }
     }
 
     /// Passes on a node's heartbeat, which counts only if this manager leads.
@@ -67,16 +71,25 @@ package final class Leadership: Sendable {
         thread.withLock { $0.take() }?.join()
     }
 
-    /// Encodes commands of another component as an entry with the current time.
+    /// An entry without commands, which tells the leader this machine's calendar.
+    package static var calendarEntry: [UInt8] { CommandBatch([], at: .now).wireBytes }
+
+    /// Encodes commands of another component as an entry with the swarm's time.
+    ///
+    /// `isForwarded`: whether another manager sent it, with a time that it has reached.
     ///
     /// Throws: `Halt` for commands that this build cannot apply: in the log they would stop every
     /// manager.
-    package func entry(for bytes: [UInt8]) throws(Halt) -> [UInt8] {
+    package func entry(for bytes: [UInt8], isForwarded: Bool = false) throws(Halt) -> [UInt8] {
         var batch = try CommandBatch.read(bytes)
         for case .raiseRules(let version) in batch.commands where version > .newest {
             throw .rules(version, newest: .newest)
         }
-        batch.time = clock.time
+        let time = clock.time
+        if isForwarded, let agreed = SwarmTime.agreed(batch.time, .now, after: time) {
+            inbox.reported(.calendar(agreed))
+        }
+        batch.time = time
         return batch.wireBytes
     }
 }
@@ -94,11 +107,29 @@ extension Timestamp {
 /// In a leader term it is that term's clock, so that delays are measured by the clock that started
 /// them.
 final class LeaderClock: Sendable {
-    private let leaderTerm = Mutex<ClusterClock?>(nil)
-
-    var time: Timestamp {
-        leaderTerm.withLock { $0 }?.time(at: Clock.now()) ?? .now
+    private struct State {
+        var leaderTerm: ClusterClock?
+        var known = SwarmTime()
+        var isAlone = true
     }
 
-    func follow(_ clock: ClusterClock?) { leaderTerm.withLock { $0 = clock } }
+    private let state = Mutex(State())
+
+    var time: Timestamp {
+        let now = Clock.now()
+        return state.withLock { state in
+            state.leaderTerm?.time(at: now) ?? state.known.time(calendar: .now, at: now)
+        }
+    }
+
+    /// Returns whether the manager was alone before.
+    func note(_ applied: ClusterState, isAlone: Bool) -> Bool {
+        state.withLock { state in
+            state.known.note(applied, isAlone: isAlone, at: Clock.now())
+            defer { state.isAlone = isAlone }
+            return state.isAlone
+        }
+    }
+
+    func follow(_ clock: ClusterClock?) { state.withLock { $0.leaderTerm = clock } }
 }

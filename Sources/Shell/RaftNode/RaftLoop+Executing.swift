@@ -218,7 +218,9 @@ extension RaftLoop {
     }
 
     private var standing: RaftStanding {
-        RaftStanding(leaderTerm: leaderTerm, leader: raft.leader)
+        var standing = RaftStanding(leaderTerm: leaderTerm, leader: raft.leader)
+        standing.isAlone = raft.membership.isSingleton && raft.membership.isVoter(raft.id)
+        return standing
     }
 
     /// Reports a standing that changes without an entry.

@@ -7,6 +7,8 @@ package struct RaftStanding: Hashable, Sendable {
     package var leaderTerm: Term?
     /// The leader, which may be this node; nil while none is known.
     package var leader: RaftID?
+    /// Whether this node is the only voter.
+    package var isAlone = false
 
     package init(leaderTerm: Term? = nil, leader: RaftID? = nil) {
         self.leaderTerm = leaderTerm

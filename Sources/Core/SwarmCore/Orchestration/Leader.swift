@@ -32,6 +32,8 @@ package struct Leader: ~Copyable, Engine {
         case left(NodeID)
         /// Random bytes for new keys, as `needsKeyBytes` asks for.
         case keyBytes([UInt8])
+        /// A time that the calendars of two managers have reached, or that of the only one.
+        case calendar(Timestamp)
     }
 
     package enum Output: Hashable, Sendable {
@@ -125,6 +127,11 @@ package struct Leader: ~Copyable, Engine {
             return
         case .left(let node): watch.leave(node)
         case .keyBytes(let bytes): keyRotation.offer(bytes)
+        case .calendar(let time):
+            let ahead = time.nanoseconds - clock.time(at: now).nanoseconds
+            if ahead <= 0 { return }
+            clock.note(time, at: now)
+            keyRotation.begin = keyRotation.begin.advanced(by: .nanoseconds(ahead))
         }
         turn(at: now)
     }
