@@ -88,6 +88,7 @@ func fuzz(_ name: String, _ uses: [Target.Dependency]) -> Target {
 let nioCore = Target.Dependency.product(name: "NIOCore", package: "swift-nio")
 let nioPosix = Target.Dependency.product(name: "NIOPosix", package: "swift-nio")
 let nioHTTP1 = Target.Dependency.product(name: "NIOHTTP1", package: "swift-nio")
+let nioEmbedded = Target.Dependency.product(name: "NIOEmbedded", package: "swift-nio")
 let logging = Target.Dependency.product(name: "Logging", package: "swift-log")
 let lifecycle = Target.Dependency.product(
     name: "ServiceLifecycle",
@@ -138,6 +139,7 @@ let package = Package(
         core("SwarmCore", ["Base", "Raft", deque, heap]),
         core("Names", ["Base", "Gossip", deque, heap]),
         core("Overlay", ["Base"]),
+        core("Node", ["Base", "Names", "Overlay", "Raft", "SwarmCore", deque]),
 
         // Wire: bytes <-> values.
         wire("DNSWire", ["Base"]),
@@ -146,7 +148,7 @@ let package = Package(
         wire("RaftWire", ["Base", "Raft"]),
         wire("ClusterWire", ["Base", "Raft", "SwarmCore"]),
         wire("JSONWire", ["Base"]),
-        wire("DockerWire", ["Base", "JSONWire", "SwarmCore"]),
+        wire("DockerWire", ["Base", "JSONWire", "Node", "SwarmCore"]),
 
         // System: system calls and C. The only room with `unsafe`.
         .target(name: "CLinux", path: "Sources/System/CLinux"),
@@ -164,7 +166,7 @@ let package = Package(
         ),
         system("LinuxSystem", ["CLinux", "Base"]),
         system("OpenSSL", ["COpenSSL", "LinuxSystem"]),
-        system("HTTPClient", [nioCore, nioPosix, nioHTTP1]),
+        system("HTTPClient", [nioCore, nioEmbedded, nioPosix, nioHTTP1]),
         system("Journal", ["LinuxSystem", "JournalWire", "OpenSSL", "Base"]),
         system("LDNS", ["CLDNS", "Base"]),
 
@@ -177,7 +179,10 @@ let package = Package(
         ),
         shell(
             "Manager",
-            ["Base", "ClusterWire", "JSONWire", "LinuxSystem", "OpenSSL", "Raft", "SwarmCore"]
+            [
+                "Base", "ClusterWire", "HTTPClient", "JSONWire", "LinuxSystem", "OpenSSL", "Raft",
+                "SwarmCore",
+            ]
         ),
         shell(
             "ClusterPort",
@@ -187,11 +192,24 @@ let package = Package(
         shell("Containers", ["Base", "LinuxSystem", "Names", logging]),
         shell(
             "HTTPAPI",
-            ["Base", "DockerWire", "JSONWire", "Names", nioCore, nioPosix, nioHTTP1]
+            ["Base", "DockerWire", "HTTPClient", "JSONWire", "Names", nioCore, nioPosix, nioHTTP1]
         ),
         shell("DataPlane", ["Base", "LinuxSystem", "Overlay"]),
+        shell(
+            "NodeStore",
+            [
+                "Base", "ClusterWire", "DockerWire", "Journal", "JournalWire", "JSONWire",
+                "LinuxSystem", "Node", "OpenSSL", "Raft", "SwarmCore",
+            ]
+        ),
 
         // Run: the only place where shells meet.
+        .target(
+            name: "Configuration",
+            dependencies: ["Base", "HTTPAPI", "JSONWire", "Names"],
+            path: "Sources/Run/Configuration",
+            swiftSettings: house
+        ),
         .target(
             name: "Daemon",
             dependencies: [
@@ -199,7 +217,7 @@ let package = Package(
                 "JSONWire", "Containers", "Gossip", "GossipWire", "GossipNode", "ClusterWire",
                 "Agent", "ClusterPort", "DataPlane", "DockerWire", "HTTPClient", "Journal",
                 "JournalWire", "Manager", "OpenSSL", "Overlay", "Raft", "RaftNode", "SwarmCore",
-                logging, lifecycle, unixSignals,
+                "Configuration", "Node", "NodeStore", logging, lifecycle, unixSignals,
             ],
             path: "Sources/Run/Daemon",
             swiftSettings: house
@@ -208,23 +226,23 @@ let package = Package(
             name: "waggle",
             dependencies: [
                 "Base", "DNSWire", "LinuxSystem", "LDNS", "HTTPAPI", "JSONWire", "Daemon", "Names",
-                "Simulation", "Journal", "JournalWire", "OpenSSL", "RaftNode",
-                arguments, nioCore, nioPosix,
+                "Simulation", "Journal", "JournalWire", "OpenSSL", "RaftNode", "Configuration",
+                "HTTPClient", "NodeStore", arguments, nioCore, nioPosix,
             ],
             path: "Sources/Run/waggle",
             swiftSettings: house
         ),
-
-        // Testing: what only tests need, and gossip clusters in virtual time.
         .target(
             name: "Simulation",
             dependencies: [
                 "Base", "ClusterWire", "Gossip", "GossipWire", "Journal", "JournalWire",
                 "LinuxSystem", "Raft", "RaftNode", "SwarmCore", containers, deque,
             ],
-            path: "Sources/Testing/Simulation",
+            path: "Sources/Run/Simulation",
             swiftSettings: house + computing
         ),
+
+        // Testing: what only tests need.
         .target(
             name: "InProcess",
             dependencies: ["Base", "LinuxSystem", deque],
@@ -234,7 +252,8 @@ let package = Package(
         .target(
             name: "SimulatedEngine",
             dependencies: [
-                "Agent", "InProcess", "JSONWire", "SwarmCore", nioCore, nioPosix, nioHTTP1,
+                "Agent", "Base", "InProcess", "JSONWire", "LinuxSystem", "SwarmCore", nioCore,
+                nioPosix, nioHTTP1,
             ],
             path: "Sources/Testing/SimulatedEngine",
             swiftSettings: house
@@ -322,7 +341,8 @@ let package = Package(
             "Daemon",
             [
                 "Agent", "Daemon", "Base", "Gossip", "GossipNode", "HTTPAPI", "Harness",
-                "LinuxSystem", "Manager", "Names", "SwarmCore", logging,
+                "LinuxSystem", "Manager", "Names", "SwarmCore", "Configuration", "Node",
+                "NodeStore", logging,
             ]
         ),
         tests("JSONWire", ["JSONWire"]),
@@ -334,22 +354,28 @@ let package = Package(
             ]
         ),
         tests("HTTPClient", ["HTTPClient", "InProcess", nioCore, nioPosix]),
-        tests("DockerWire", ["DockerWire", "JSONWire", "ModelSwarm", "SwarmCore"]),
+        tests("DockerWire", ["DockerWire", "JSONWire", "ModelSwarm", "Node", "SwarmCore"]),
         tests(
             "HTTPAPI",
-            ["Base", "HTTPAPI", "InProcess", "JSONWire", "Names", nioCore, nioPosix]
+            ["Base", "HTTPAPI", "HTTPClient", "InProcess", "JSONWire", "Names", nioCore, nioPosix]
         ),
         .testTarget(
             name: "WaggleTests",
             dependencies: [
                 "Base", "HTTPAPI", "JSONWire", "Journal", "JournalWire", "LinuxSystem", "Names",
                 "waggle", nioCore, nioPosix,
-                "KeyValue", "Raft", "RaftNode",
+                "HTTPClient", "KeyValue", "Raft", "RaftNode",
             ],
             path: "Tests/WaggleTests",
             swiftSettings: house
         ),
         tests("Simulation", ["Base", "Gossip", "Simulation", "SwarmCore"]),
+        .testTarget(
+            name: "LifecycleTests",
+            dependencies: ["Base", "ClusterWire", "Node", "Raft", "Simulation", "SwarmCore", deque],
+            path: "Tests/LifecycleTests",
+            swiftSettings: house + computing
+        ),
         tests("Node", ["HTTPAPI", "Harness", "waggle"]),
         tests("House", []),
     ],
@@ -370,21 +396,9 @@ if !extras.isDisjoint(with: ["peers", "benchmarks"]) {
 
 if extras.contains("peers") {
     package.targets += [
-        .executableTarget(
-            name: "ClusterService",
-            dependencies: [
-                "ClusterWire", "LinuxSystem", "Manager", "MemberService", "Raft", "RaftNode",
-                "SwarmCore",
-            ],
-            path: "Sources/Testing/ClusterService",
-            swiftSettings: house
-        ),
         tests(
             "Cluster",
-            [
-                "Base", "ClusterService", "ClusterWire", "Harness", "KeyValue", "KeyValueService",
-                "LinuxSystem", "MemberService", "SwarmCore",
-            ]
+            ["Base", "Harness", "KeyValue", "KeyValueService", "LinuxSystem", "MemberService"]
         ),
         tests(
             "Peer",
@@ -434,8 +448,8 @@ if extras.contains("benchmarks") {
         benchmark(
             "Port",
             [
-                "Agent", "Base", "ClusterPort", "ClusterWire", "LinuxSystem", "Manager", "OpenSSL",
-                "Raft", "RaftNode", "SimulatedEngine", "SwarmCore",
+                "Agent", "Base", "Daemon", "DockerWire", "LinuxSystem", "Node", "NodeStore",
+                "Overlay", "SimulatedEngine", "SwarmCore", logging,
             ]
         ),
         benchmark(
@@ -453,13 +467,13 @@ if extras.contains("fuzz") {
             path: "Sources/Testing/Fuzz/FuzzInput",
             swiftSettings: house
         ),
-        fuzz("APIFuzz", ["HTTPAPI", "JSONWire"]),
+        fuzz("APIFuzz", ["HTTPAPI", "JSONWire", "Names"]),
         fuzz("ClusterStateFuzz", ["Base", "ClusterWire", "SwarmCore"]),
         fuzz("DockerFuzz", ["DockerWire", "JSONWire", "ModelSwarm", "SwarmCore"]),
         fuzz("GossipPacketFuzz", ["Gossip", "GossipWire"]),
         fuzz("GossipStreamFuzz", ["Gossip", "GossipWire"]),
         fuzz("JournalFuzz", ["JournalWire"]),
-        fuzz("JSONFuzz", ["Daemon", "HTTPAPI", "JSONWire"]),
+        fuzz("JSONFuzz", ["Configuration", "Daemon", "HTTPAPI", "JSONWire", "Names"]),
         fuzz("ManagerMessageFuzz", ["Raft", "RaftWire"]),
         fuzz("NameFuzz", ["Base", "Names"]),
         fuzz("PrintFuzz", ["DNSWire", "LDNS"]),

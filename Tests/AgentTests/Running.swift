@@ -30,7 +30,7 @@ func withEngine<Result>(
 /// Runs an engine and an agent for it while `body` runs.
 func withAgent<Result>(
     _ prepare: (inout EngineState) -> Void = { _ in },
-    _ body: (Agent, SimulatedEngine, FakeManagers) async throws -> Result
+    _ body: (LoneAgent, SimulatedEngine, FakeManagers) async throws -> Result
 ) async throws -> Result {
     try await withEngine(prepare) { engine in
         let managers = FakeManagers()

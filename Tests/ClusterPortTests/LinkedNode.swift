@@ -1,4 +1,6 @@
+import Base
 import InProcess
+import LinuxSystem
 import SwarmCore
 import Testing
 
@@ -15,33 +17,83 @@ final class LinkedNode: Sendable {
         var identity: PortIdentity?
         var removal: String?
         var trouble: String?
+        /// The number of the last report that the log holds.
+        var settled: UInt64?
+        var sender: LinkLogs?
         var logs: [(id: LogID, task: TaskID, query: LogQuery)] = []
     }
 
-    let link: ManagerLink
-    private let shelf: Shelf<Notes>
+    /// What the test asks of the link's thread.
+    private enum Post: Sendable {
+        case input(NodeSession.Input)
+        case serve(String, SocketEndpoint)
+        case stop
+    }
 
-    private init(_ identity: PortIdentity, _ managers: [String]) throws {
-        let shelf = Shelf(Notes())
-        self.shelf = shelf
-        link = try ManagerLink(
-            identity,
-            managers: managers,
-            hooks: ManagerLink.Hooks(
-                welcome: { _ in shelf.with { $0.welcomes += 1 } },
-                assign: { change in
-                    shelf.with { notes in
-                        notes.assignment.apply(change)
-                        if change.isComplete { notes.completes += 1 }
-                    }
-                },
-                isolated: { isIsolated in shelf.with { $0.isIsolated = isIsolated } },
-                renewed: { identity in shelf.with { $0.identity = identity } },
-                removed: { reason in shelf.with { $0.removal = reason } },
-                sendLog: { id, task, query in shelf.with { $0.logs.append((id, task, query)) } },
-                trouble: { reason in shelf.with { $0.trouble = reason } }
-            )
-        )
+    private let shelf = Shelf(Notes())
+    private let inbox: Inbox<Post>
+
+    private init() throws { inbox = try Inbox() }
+
+    /// Drives the link and its engine until it is told to stop.
+    private func drive(_ identity: PortIdentity, _ managers: [String]) {
+        guard let link = try? ManagerLink(identity, wakingOn: inbox.signal) else { return }
+        let sender = link.logs
+        shelf.with { $0.sender = sender }
+        var session = NodeSession(managers: managers, address: "", seed: 1, at: Clock.now())
+        while true {
+            inbox.signal.clear()
+            for post in inbox.take() {
+                switch post {
+                case .input(let input): session.handle(input, at: Clock.now())
+                case .serve(let address, let endpoint): link.serve(address, at: endpoint)
+                case .stop: return
+                }
+            }
+            execute(&session, link)
+            while let event = link.next() {
+                switch event {
+                case .session(let input): session.handle(input, at: Clock.now())
+                case .renewed(let identity): shelf.with { $0.identity = identity }
+                case .trouble(let reason): shelf.with { $0.trouble = reason }
+                case .closed: break
+                }
+                execute(&session, link)
+            }
+            session.wakeIfDue(at: Clock.now())
+            execute(&session, link)
+            link.wait(until: session.nextWake?.moment)
+        }
+    }
+
+    private func execute(_ session: inout NodeSession, _ link: ManagerLink) {
+        while let output = session.next() {
+            link.perform(output)
+            shelf.with { notes in
+                switch output {
+                case .welcome: notes.welcomes += 1
+                case .assign(let change):
+                    notes.assignment.apply(change)
+                    if change.isComplete { notes.completes += 1 }
+                case .isolated(let isIsolated): notes.isIsolated = isIsolated
+                case .removed(let reason): notes.removal = reason
+                case .sendLog(let id, let task, let query, _): notes.logs.append((id, task, query))
+                case .trouble(let reason): notes.trouble = reason
+                case .settled(let number): notes.settled = number
+                case .connect, .send, .close, .renew, .renewed: break
+                }
+            }
+        }
+    }
+
+    func post(_ input: NodeSession.Input) { inbox.post(.input(input)) }
+
+    func serve(_ address: String, at endpoint: SocketEndpoint) {
+        inbox.post(.serve(address, endpoint))
+    }
+
+    func openLog(_ id: LogID) async throws -> LogSender {
+        try await #require(notes.sender).open(id)
     }
 
     /// Runs a node's link while `body` runs.
@@ -50,8 +102,12 @@ final class LinkedNode: Sendable {
         _ managers: [String],
         _ body: (LinkedNode) async throws -> Void
     ) async throws {
-        let node = try LinkedNode(identity, managers)
-        defer { node.link.stop() }
+        let node = try LinkedNode()
+        let thread = try PinnedThread(name: "test-link") { node.drive(identity, managers) }
+        defer {
+            node.inbox.post(.stop)
+            thread.join()
+        }
         try await body(node)
     }
 

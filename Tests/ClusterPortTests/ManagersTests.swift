@@ -226,7 +226,7 @@ struct ManagersTests {
                     try await node.wait("the task") { $0.assignment.tasks[task] != nil }
                     let log = other.port.log(of: task, LogQuery())
                     try await node.wait("the request") { !$0.logs.isEmpty }
-                    let sender = try await node.link.openLog(node.notes.logs[0].id)
+                    let sender = try await node.openLog(node.notes.logs[0].id)
                     try await sender.write(LogFrame(.output, [65]))
                     sender.end()
                     #expect(try await log.next() == LogFrame(.output, [65]))
@@ -243,7 +243,7 @@ struct ManagersTests {
             // Nothing listens there, as behind a NAT that does not lead back.
             let advertised = "\(Loopback.own(port: 2377))"
             try await LinkedNode.run(joined.identity, [advertised]) { node in
-                node.link.serve(advertised, at: swarm.port.endpoint)
+                node.serve(advertised, at: swarm.port.endpoint)
                 try await node.wait("a session") { $0.welcomes > 0 && $0.trouble == nil }
             }
         }

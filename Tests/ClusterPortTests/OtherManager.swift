@@ -58,8 +58,7 @@ final class OtherManager: Sendable {
                             $0.append(Adopted(connection: connection, status: status, node: node))
                         }
                     },
-                    wantLog: { [link = node.link] id, task, query in
-                        link.wantLog(id, task, query)
+                    wantLog: { id, task, query in node.post(.wantLog(id, task, query))
                     }
                 )
             )

@@ -22,7 +22,7 @@ struct PortLogTests {
                 try await node.wait("the request") { !$0.logs.isEmpty }
                 let wanted = node.notes.logs[0]
                 #expect(wanted.task == task && wanted.query == query)
-                try await body(log, try await node.link.openLog(wanted.id), swarm)
+                try await body(log, try await node.openLog(wanted.id), swarm)
             }
         }
     }
@@ -84,7 +84,7 @@ struct PortLogTests {
                 try await node.wait("the task") { $0.assignment.tasks[task] != nil }
                 var log: PortLog? = swarm.port.log(of: task, LogQuery())
                 try await node.wait("the request") { !$0.logs.isEmpty }
-                let sender = try await node.link.openLog(node.notes.logs[0].id)
+                let sender = try await node.openLog(node.notes.logs[0].id)
                 try await sender.write(LogFrame(.output, [1]))
                 #expect(try await log?.next() == LogFrame(.output, [1]))
                 log = nil

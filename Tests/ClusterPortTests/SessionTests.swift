@@ -17,13 +17,13 @@ struct SessionTests {
             try await LinkedNode.run(joined.identity, [swarm.address]) { node in
                 var description = NodeDescription()
                 description.hostname = "one"
-                node.link.describe(description)
+                node.post(.described(description))
                 try await node.wait("the first task") { $0.assignment.tasks[first] != nil }
                 let second = try swarm.makeTask("second", on: joined.node)
                 try await node.wait("the second task") { $0.assignment.tasks[second] != nil }
-                try await node.link.report([
-                    TaskStatusReport(task: second, status: TaskStatus(state: .running))
-                ])
+                let report = TaskStatusReport(task: second, status: TaskStatus(state: .running))
+                node.post(.report(1, [report]))
+                try await node.wait("the report") { $0.settled == 1 }
                 #expect(swarm.state.task(second)?.observed == .running)
                 #expect(
                     try await Patience.wait { swarm.state.node(joined.node)?.hostname == "one" }
@@ -31,24 +31,8 @@ struct SessionTests {
                 swarm.apply([.removeTask(first)])
                 try await node.wait("no first task") { $0.assignment.tasks[first] == nil }
                 #expect(node.notes.trouble == nil)
-                await node.link.leave()
+                node.post(.leave)
                 #expect(try await Patience.wait { swarm.left == [joined.node] })
-            }
-        }
-    }
-
-    @Test("a report that no manager takes ends when its sender is cancelled")
-    func cancelled() async throws {
-        try await PortSwarm.run { swarm in
-            let joined = try await swarm.join()
-            // Nothing listens there.
-            try await LinkedNode.run(joined.identity, ["127.0.0.1:1"]) { node in
-                for isEarly in [false, true] {
-                    let report = Task { try await node.link.report([]) }
-                    if !isEarly { try await node.wait("an attempt") { $0.trouble != nil } }
-                    report.cancel()
-                    await #expect(throws: ManagerLink.Failure.self) { try await report.value }
-                }
             }
         }
     }

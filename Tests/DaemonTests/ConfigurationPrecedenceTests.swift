@@ -1,5 +1,5 @@
 import Base
-import Daemon
+import Configuration
 import HTTPAPI
 import Names
 import Testing

@@ -2,6 +2,7 @@ import Base
 import HTTPAPI
 import Harness
 import Names
+import Node
 import Testing
 
 @testable import Daemon
@@ -12,7 +13,7 @@ struct HandmadeServicesTests {
     func clients() async throws {
         try await withNamespace { space in
             try await withSwarmMembers(1) { members in
-                let board = Board(HandmadeServices())
+                let board = Watched(HandmadeServices())
                 try await members[0].loop.perform { $0.follow(handmade: board) }
                 let path = "/run/netns/\(space.name)"
                 try await members[0].loop.change { state throws(ControlState.Failure) in

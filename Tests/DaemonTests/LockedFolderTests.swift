@@ -1,10 +1,10 @@
 import Base
 import Foundation
 import Harness
-import Manager
+import Node
+import NodeStore
+import SwarmCore
 import Testing
-
-@testable import Daemon
 
 /// The folder of a locked manager, as an earlier release wrote it.
 @Suite("A locked manager's folder")

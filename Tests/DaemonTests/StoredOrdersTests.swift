@@ -1,10 +1,9 @@
 import Foundation
 import Harness
-import Manager
+import Node
+import NodeStore
 import SwarmCore
 import Testing
-
-@testable import Daemon
 
 /// What a worker keeps of its swarm, as an earlier release wrote it.
 @Suite("A worker's stored orders")
@@ -21,12 +20,44 @@ struct StoredOrdersTests {
         #expect("\(member.identity.node)" == "bspkux9o3ts00qlowmw4r94po")
         #expect(member.address == "192.0.2.2:2377")
         #expect(member.managers == ["192.0.2.1:2377"])
-        let orders = stored.orders()
+        let orders = StoredOrders(in: stored).orders
         #expect(orders.swarm?.managers.map(\.address) == ["192.0.2.1:2377"])
         #expect(orders.swarm?.keys.count == 6)
         let task = try #require(orders.assignment?.allTasks.first)
         #expect(task.displayName.hasPrefix("web.1."))
         #expect(task.status.container?.id.isEmpty == false)
         #expect(orders.assignment?.allNetworks.map(\.name) == ["shop"])
+    }
+
+    @Test("a reported status is found after a crash, without a change of the file with the tasks")
+    func statuses() async throws {
+        let folder = try Folder()
+        defer { folder.remove() }
+        let archive = Repository.root.appending(path: "fixtures/state/3/cluster.tar.gz").path
+        try #require(try await run(["tar", "-xzf", archive, "-C", folder.path]).status == 0)
+        let stored = SwarmFolder(stateDirectory: folder.path)
+        func contents(_ path: String) -> Data? { FileManager.default.contents(atPath: path) }
+        func state() -> TaskState? {
+            StoredOrders(in: stored).orders.assignment?.allTasks.first?.observed
+        }
+        let before = contents(stored.path + "/tasks")
+        var tasks = try #require(StoredOrders(in: stored).orders.assignment)
+        let task = try #require(tasks.allTasks.first).id
+        let failure = TaskStatusReport(task: task, status: TaskStatus(state: .failed))
+        tasks.note([failure])
+        do {
+            var orders = StoredOrders(in: stored)
+            try orders.store([failure], of: tasks)
+        }
+        #expect(contents(stored.path + "/tasks") == before)
+        let fixture = Repository.root.appending(path: "fixtures/state/8/statuses").path
+        #expect(contents(stored.path + "/statuses") == contents(fixture))
+        #expect(state() == .failed)
+        do {
+            var orders = StoredOrders(in: stored)
+            try orders.store(tasks)
+        }
+        #expect(contents(stored.path + "/statuses")?.isEmpty == true)
+        #expect(state() == .failed)
     }
 }

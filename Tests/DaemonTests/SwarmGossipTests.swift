@@ -5,6 +5,7 @@ import GossipNode
 import HTTPAPI
 import Harness
 import Names
+import Node
 import SwarmCore
 import Testing
 
@@ -75,7 +76,7 @@ struct SwarmGossipTests {
     func followed() async throws {
         try await withSwarmMembers(3) { members in
             let (one, two, three) = (members[0], members[1], members[2])
-            let board = Board<Backends?>(nil)
+            let board = Watched<Backends?>(nil)
             try await one.loop.perform { $0.follow(backends: board) }
             try await one.enter(swarmKeys(), followed: ["shop"])
             try await two.enter(swarmKeys(), seeds: [one])
@@ -85,10 +86,10 @@ struct SwarmGossipTests {
             let address = { IPv4Address(10, 0, 1, $0) }
             /// Waits until connections go to these addresses, and those to `draining` may go on.
             func leads(to own: [UInt8], draining: Set<UInt8> = []) async -> Bool {
-                let wanted = NetworkBackends(
-                    services: [address(9): own.map(address)],
-                    draining: Set(draining.map(address))
-                )
+                var backends = NetworkBackends()
+                backends.services = [address(9): own.map(address)]
+                backends.draining = Set(draining.map(address))
+                let wanted = backends
                 return await eventually { board.value?[SwarmMember.network] == wanted }
             }
             #expect(await leads(to: [2, 3]))

@@ -1,10 +1,12 @@
 import Base
+import Configuration
 import Gossip
 import HTTPAPI
 import Harness
 import LinuxSystem
 import Logging
 import Names
+import Node
 import SwarmCore
 
 @testable import Daemon

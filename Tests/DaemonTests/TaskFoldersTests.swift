@@ -3,8 +3,6 @@ import Foundation
 import SwarmCore
 import Testing
 
-@testable import Daemon
-
 @Suite("The folders of tasks with secrets")
 struct TaskFoldersTests {
     @Test("they come with a container's files, lose these with the task's end, and are removed")

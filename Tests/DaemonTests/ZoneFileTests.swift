@@ -1,4 +1,5 @@
 import Base
+import Configuration
 import Daemon
 import Foundation
 import Testing

@@ -1,6 +1,7 @@
 import DockerWire
 import JSONWire
 import ModelSwarm
+import Node
 import SwarmCore
 import Testing
 

@@ -15,7 +15,7 @@ struct ImportTests {
 
     @Test("the table keeps Core independent of Wire, and shells independent of each other")
     func table() {
-        let core: Set = ["Base", "Raft", "SwarmCore", "Gossip", "Names", "Overlay"]
+        let core: Set = ["Base", "Raft", "SwarmCore", "Gossip", "Names", "Node", "Overlay"]
         let wire: Set = [
             "DNSWire", "GossipWire", "RaftWire", "ClusterWire", "DockerWire", "JournalWire",
             "JSONWire",

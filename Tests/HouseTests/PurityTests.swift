@@ -7,6 +7,13 @@ struct PurityTests {
         #expect(PurityCheck.violations(in: Repository.sources) == [])
     }
 
+    @Test("the daemon leaves all waiting in a swarm to the engine of Core/Node")
+    func waiting() {
+        let files = Repository.sources.filter { $0.key.hasPrefix("Sources/Run/Daemon/Swarm/") }
+        #expect(!files.isEmpty)
+        #expect(files.filter { $0.value.contains(".sleep(") }.map(\.key) == [])
+    }
+
     @Test(
         "a violation is found",
         arguments: [

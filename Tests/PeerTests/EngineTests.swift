@@ -41,7 +41,7 @@ struct EngineTests {
 
     private func runs(
         _ managers: FakeManagers,
-        _ agent: Agent,
+        _ agent: LoneAgent,
         _ engine: LocalEngine
     ) async throws {
         let script = "trap 'exit 0' TERM; echo hello; while :; do sleep 0.1; done"

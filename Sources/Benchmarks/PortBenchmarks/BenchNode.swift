@@ -1,76 +1,94 @@
 import Agent
-import ClusterPort
+import Base
+import Daemon
+import DockerWire
 import Foundation
-import LinuxSystem
+import Logging
+import Node
+import NodeStore
+import Overlay
 import SimulatedEngine
 import SwarmCore
 
-/// A node that has joined a swarm; its containers exist only in memory.
-final class BenchNode: Sendable {
-    let link: ManagerLink
+/// A node as the daemon runs it, with its files; its containers and networks exist only in memory.
+struct BenchNode: Sendable {
+    /// Where the manager listens.
+    private static let address = "127.77.200.1:2377"
 
-    /// `assign`: gets the node's tasks, whenever they change.
-    init(_ joined: JoinedNode, assign: @escaping @Sendable ([SwarmTask]) -> Void = { _ in }) throws
-    {
-        let assignment = Seat(Assignment())
-        link = try ManagerLink(
-            joined.identity,
-            managers: [joined.manager],
-            hooks: ManagerLink.Hooks(
-                welcome: { _ in },
-                assign: { change in
-                    assign(
-                        assignment.with { assignment in
-                            assignment.apply(change)
-                            return assignment.tasks.map(\.value)
-                        }
-                    )
-                },
-                isolated: { _ in },
-                renewed: { _ in },
-                removed: { _ in },
-                sendLog: { _, _, _ in },
-                trouble: { reason in
-                    if let reason { StandardStream.error.write("\(reason)\n") }
-                }
-            )
+    let driver: NodeDriver
+    private let engine: SimulatedEngine?
+    private let folder: URL
+
+    /// Creates a swarm, or joins it with a token.
+    init(token: String? = nil, runsTasks: Bool = false) async throws {
+        let name = "waggle-\(UUID().uuidString.prefix(8))"
+        folder = FileManager.default.temporaryDirectory.appending(path: name)
+        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+        engine = runsTasks ? SimulatedEngine(socketPath: folder.path + "/engine.sock") : nil
+        engine?.with { $0.images = ["box:1"] }
+        try await engine?.start()
+        var machine = DockerNode.Machine()
+        machine.name = name
+        var settings = NodeDriver.Settings(
+            folder: SwarmFolder(stateDirectory: folder.path),
+            machine: machine
         )
-        var description = NodeDescription()
-        description.hostname = "\(joined.node)"
-        description.platform = Platform()
-        link.describe(description)
+        settings.engineSocket = engine?.socketPath
+        settings.listen = SocketEndpoint(Self.address)
+        settings.advertise = settings.listen
+        var logger = Logger(label: name)
+        logger.logLevel = .warning
+        driver = try NodeDriver(settings, host: NoNetworks(), logger: logger)
+        try await driver.run(.start)
+        var join = JoinSwarm()
+        (join.remoteAddresses, join.token) = ([Self.address], token ?? "")
+        try await driver.run(token == nil ? .create(NewSwarm()) : .join(join))
     }
 
-    static func join(_ address: String, _ token: String) async throws -> JoinedNode {
-        try await JoinCall.join(managers: [address], token: token, within: .seconds(60))
+    /// Joins many nodes, some at a time.
+    static func join(_ count: Int, token: String, runsTasks: Bool) async throws -> [BenchNode] {
+        try await withThrowingTaskGroup(of: BenchNode.self) { group in
+            var nodes: [BenchNode] = []
+            for number in 0..<count {
+                if number >= 16, let node = try await group.next() { nodes.append(node) }
+                group.addTask { try await BenchNode(token: token, runsTasks: runsTasks) }
+            }
+            for try await node in group { nodes.append(node) }
+            return nodes
+        }
     }
 
-    /// Runs a node with an agent and a simulated engine until it is cancelled.
-    static func work(_ address: String, _ token: String) async throws {
-        let joined = try await join(address, token)
-        let path = FileManager.default.temporaryDirectory
-            .appending(path: "waggle-\(UUID().uuidString.prefix(8)).sock").path
-        let engine = SimulatedEngine(socketPath: path)
-        engine.with { $0.images = ["box:1"] }
-        try await engine.start()
-        let node = Seat<BenchNode?>(nil)
-        let agent = Agent(
-            socketPath: path,
-            node: AgentNode(id: joined.node, hostname: "\(joined.node)", platform: Platform()),
-            hooks: AgentHooks(
-                wire: { _, _ in [] },
-                serve: { _, _ in },
-                announce: { _ in },
-                drain: { _ in },
-                unwire: { _ in },
-                report: { reports in try await node.with { $0 }?.link.report(reports) }
-            )
-        )
-        let made = try BenchNode(joined) { agent.assign($0) }
-        node.with { $0 = made }
-        await agent.run()
-        node.with { $0 = nil }
-        made.link.stop()
-        await engine.kill(endsContainers: false)
+    var state: ClusterState { driver.state ?? ClusterState() }
+    var token: String { state.cluster?.value.rootCA.workerToken ?? "" }
+    var readyWorkers: Int {
+        state.allNodes.count { $0.role == .worker && $0.status.state == .ready }
     }
+
+    func stop() async throws {
+        try await driver.run(.stop)
+        await engine?.kill(endsContainers: false)
+        try FileManager.default.removeItem(at: folder)
+    }
+}
+
+/// A machine whose kernel is left alone.
+private struct NoNetworks: NodeHost, NodeNetworks {
+    let hooks = AgentHooks(
+        wire: { _, _ in [] },
+        serve: { _, _ in },
+        announce: { _ in },
+        drain: { _ in },
+        unwire: { _ in }
+    )
+    let problem: String? = nil
+
+    func check() {}
+    func chooseSubnets(bits: Int) -> (pools: [CIDR], gateway: CIDR?) {
+        (NewCluster.defaultPools, nil)
+    }
+    func networks(of node: RunningNode) -> any NodeNetworks { self }
+    func clear(_ node: NodeID?) {}
+    func run(with agent: Agent) {}
+    func perform(_ job: NetworkUpkeep.Job) -> [OverlayProblem]? { nil }
+    func release() {}
 }

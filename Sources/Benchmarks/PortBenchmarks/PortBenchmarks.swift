@@ -1,64 +1,88 @@
-import ClusterPort
+import Daemon
 import Foundation
 import LinuxSystem
+import Node
 import SwarmCore
 
-/// What the port between managers and nodes costs: the start of a service on many nodes, and idle
-/// sessions.
+/// What the port between managers and nodes costs: the start of a service on many nodes, a status
+/// report, and idle sessions.
 ///
 /// All connections are real ones with TLS, on loopback.
 @main
 enum PortBenchmarks {
     static func main() async throws {
         let arguments = CommandLine.arguments
-        if arguments.count == 5, arguments[1] == "nodes", let count = Int(arguments[4]) {
-            return try await idle(arguments[2], arguments[3], count)
+        if arguments.count == 4, arguments[1] == "nodes", let count = Int(arguments[3]) {
+            let nodes = try await BenchNode.join(count, token: arguments[2], runsTasks: false)
+            while readLine() != nil {}
+            for node in nodes { try await node.stop() }
+            return
         }
-        try await measureStart(tasks: 1000, nodes: 50)
+        // Its memory counts, so it is first.
         try await measureSessions(1000)
+        try await measureStart(tasks: 1000, nodes: 50)
+        let few = try await measureReports(tasks: 20)
+        let many = try await measureReports(tasks: 200)
+        report("a status report, 20 tasks", few, "ms of CPU", goal: "")
+        report("a status report, 200 tasks", many, "ms of CPU", goal: "the same")
     }
 
-    // MARK: The start of a service
+    // MARK: Tasks
 
-    private static func measureStart(tasks: UInt64, nodes: Int) async throws {
-        let manager = try await BenchManager()
-        try await withThrowingTaskGroup { group in
-            let (address, token) = (manager.address, manager.token)
-            for _ in 0..<nodes { group.addTask { try await BenchNode.work(address, token) } }
-            try await wait { manager.readyNodes == nodes }
-            var spec = ServiceSpec()
-            spec.annotations.name = "web"
-            var container = ContainerSpec()
-            container.image = "box:1"
-            spec.task.runtime = .container(container)
-            spec.mode = .replicated(replicas: tasks)
-            guard let id = ServiceID("web") else { return }
-            let clock = ContinuousClock()
-            let start = clock.now
-            try await manager.apply([.createService(id, spec)])
-            try await wait {
-                manager.state.tasks(of: id).count { $0.observed == .running } == Int(tasks)
-            }
-            let seconds = Double((clock.now - start) / .milliseconds(1)) / 1000
-            report("\(tasks) tasks run on \(nodes) nodes", seconds, "s", goal: "<= 5")
-            group.cancelAll()
+    /// Creates a service and returns its tasks once all run.
+    private static func start(tasks count: Int, by manager: BenchNode) async throws -> [TaskID] {
+        var spec = ServiceSpec()
+        spec.annotations.name = "web"
+        var container = ContainerSpec()
+        container.image = "box:1"
+        spec.task.runtime = .container(container)
+        spec.mode = .replicated(replicas: UInt64(count))
+        guard let id = ServiceID("web") else { return [] }
+        _ = try await manager.driver.apply([.createService(id, spec)])
+        try await wait { manager.state.tasks(of: id).count { $0.observed == .running } == count }
+        return manager.state.tasks(of: id).map(\.id)
+    }
+
+    private static func measureStart(tasks: Int, nodes count: Int) async throws {
+        let manager = try await BenchNode()
+        let nodes = try await BenchNode.join(count, token: manager.token, runsTasks: true)
+        try await wait { manager.readyWorkers == count }
+        let began = ContinuousClock.now
+        _ = try await start(tasks: tasks, by: manager)
+        let seconds = Double((ContinuousClock.now - began) / .milliseconds(1)) / 1000
+        report("\(tasks) tasks run on \(count) nodes", seconds, "s", goal: "<= 5")
+        for node in nodes + [manager] { try await node.stop() }
+    }
+
+    /// The milliseconds of CPU, of node and manager together, until the state has one new status.
+    private static func measureReports(tasks count: Int) async throws -> Double {
+        let manager = try await BenchNode()
+        let node = try await BenchNode(token: manager.token, runsTasks: true)
+        let tasks = try await start(tasks: count, by: manager)
+        let (reports, before) = (500, try processorSeconds())
+        for number in 0..<reports {
+            let task = tasks[number % count]
+            node.driver.post(.work(.noted(task, problem: "problem \(number)")))
+            try await wait { manager.state.task(task)?.status.error == "problem \(number)" }
         }
-        manager.stop()
+        let seconds = try processorSeconds() - before
+        for node in [node, manager] { try await node.stop() }
+        return seconds * 1000 / Double(reports)
     }
 
     // MARK: Idle sessions
 
     /// Measures this process; the nodes are in another one.
     private static func measureSessions(_ count: Int) async throws {
-        let manager = try await BenchManager()
+        let manager = try await BenchNode()
         let nodes = Process()
         nodes.executableURL = URL(filePath: CommandLine.arguments[0])
-        nodes.arguments = ["nodes", manager.address, manager.token, "\(count)"]
+        nodes.arguments = ["nodes", manager.token, "\(count)"]
         // The nodes end with this pipe, also if this process is killed.
         let pipe = Pipe()
         nodes.standardInput = pipe
         try nodes.run()
-        try await wait { manager.readyNodes == count }
+        try await wait { manager.readyWorkers == count }
         // The work of joining has ended by then; half a minute has six beats of each node.
         try await Task.sleep(for: .seconds(10))
         let (before, start) = (try processorSeconds(), ContinuousClock.now)
@@ -69,22 +93,7 @@ enum PortBenchmarks {
         report("\(count) idle sessions", try residentMegabytes(), "MB", goal: "<= 200")
         try pipe.fileHandleForWriting.close()
         nodes.waitUntilExit()
-        manager.stop()
-    }
-
-    /// Joins many nodes, which then only have sessions, until the input ends.
-    private static func idle(_ address: String, _ token: String, _ count: Int) async throws {
-        let nodes = try await withThrowingTaskGroup(of: BenchNode.self) { group in
-            var nodes: [BenchNode] = []
-            for number in 0..<count {
-                if number >= 16, let node = try await group.next() { nodes.append(node) }
-                group.addTask { try BenchNode(try await BenchNode.join(address, token)) }
-            }
-            for try await node in group { nodes.append(node) }
-            return nodes
-        }
-        while readLine() != nil {}
-        for node in nodes { node.link.stop() }
+        try await manager.stop()
     }
 
     private static func processorSeconds() throws -> Double {
@@ -109,11 +118,8 @@ enum PortBenchmarks {
 
     private static func report(_ name: String, _ value: Double, _ unit: String, goal: String) {
         let padded = name.padding(toLength: 32, withPad: " ", startingAt: 0)
-        print("  \(padded) \(String(format: "%8.2f", value)) \(unit)   goal \(goal)")
+        print(
+            "  \(padded) \(String(format: "%8.2f", value)) \(unit)\(goal.isEmpty ? "" : "   goal " + goal)"
+        )
     }
-}
-
-extension BenchManager {
-    /// Nodes with a session, other than the manager's own.
-    var readyNodes: Int { state.allNodes.count { $0.role == .worker && $0.status.state == .ready } }
 }

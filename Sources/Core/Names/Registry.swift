@@ -488,6 +488,11 @@ package struct Registry: ~Copyable {
         return left.gossip == nil && right.gossip != nil
     }
 
+    /// The endpoints tied to a sandbox.
+    package func endpoints(ofSandbox name: String) -> [Endpoint] {
+        tied.places(ofSandbox: name).map { endpoints[$0] }.sorted { $0.id < $1.id }
+    }
+
     /// The endpoints tied to a process.
     package func endpoints(ofProcess pid: Int32) -> [Endpoint] {
         tied.places(ofProcess: pid).map { endpoints[$0] }.sorted { $0.id < $1.id }

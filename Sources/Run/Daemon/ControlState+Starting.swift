@@ -1,4 +1,5 @@
 import Base
+import Configuration
 import Containers
 import HTTPAPI
 import LinuxSystem

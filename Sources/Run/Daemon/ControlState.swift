@@ -1,4 +1,5 @@
 import Base
+import Configuration
 import Containers
 import HTTPAPI
 import LinuxSystem
@@ -63,7 +64,7 @@ struct ControlState: ~Copyable {
     var gossip = GossipState()
     var waiters = Waiters()
     /// Nil unless virtual addresses that were added by hand are balanced.
-    var handmade: Board<HandmadeServices>?
+    var handmade: Watched<HandmadeServices>?
 
     // MARK: Changes
 

@@ -1,5 +1,6 @@
 import Base
 import ClusterPort
+package import Configuration
 import FoundationEssentials
 import HTTPAPI
 import HTTPClient
@@ -7,6 +8,7 @@ import LinuxSystem
 import Logging
 import NameServer
 import Names
+import NodeStore
 import ServiceLifecycle
 import UnixSignals
 
@@ -18,7 +20,7 @@ package struct Daemon: Sendable {
 
     private let configuration: Configuration
     /// Changes with a reload.
-    private let overlay: Board<Configuration.Overlay>
+    private let overlay: Watched<Configuration.Overlay>
     /// Loads the configuration again on SIGHUP.
     private let reread: @Sendable () throws -> Configuration
 
@@ -28,7 +30,7 @@ package struct Daemon: Sendable {
         reread: @escaping @Sendable () throws -> Configuration
     ) {
         self.configuration = configuration
-        overlay = Board(configuration.overlay)
+        overlay = Watched(configuration.overlay)
         self.reread = reread
     }
 
@@ -50,15 +52,16 @@ package struct Daemon: Sendable {
         }
         let gossip = GossipControl(loop: loop, logger: logger)
         let engine = configuration.engine.socketPath(besides: sockets.paths)
-        let swarm = swarm(engine, loop, gossip, logger)
+        let swarm: SwarmService
         do {
             // A member of a swarm gossips once the swarm has told its networks' ids.
             if !isMember { try await gossip.begin() }
+            swarm = try self.swarm(engine, loop, gossip, logger)
         } catch {
             loop.stop()
             throw error
         }
-        await swarm.begin()
+        await swarm.begin(createsSwarm: configuration.cluster?.begins ?? false)
         let api: APIServer
         do {
             api = try await bind(sockets, loop, gossip, swarm, logger)
@@ -119,7 +122,7 @@ package struct Daemon: Sendable {
         )
         ServiceNotification.send(.ready)
         // Beside the requests, since it reads the mounts of every container.
-        if Host.isRoot { Task { await SwarmService.onThread { sockets.renewMounts(logger) } } }
+        if Host.isRoot { Task { await onThread { sockets.renewMounts(logger) } } }
         try await services.run()
         ServiceNotification.send(.stopping)
         ending.enter(.swarm)
@@ -148,26 +151,28 @@ package struct Daemon: Sendable {
         _ loop: ControlLoop,
         _ gossip: GossipControl,
         _ logger: Logger
-    ) -> SwarmService {
+    ) throws -> SwarmService {
         var conflicts: [String] = []
         if configuration.gossip?.join.isEmpty == false { conflicts.append("gossip.join") }
         if configuration.gossip?.keys.isEmpty == false { conflicts.append("gossip.keys") }
-        return SwarmService(
-            SwarmService.Settings(
-                folder: SwarmFolder(stateDirectory: configuration.stateDirectory),
-                runtimeDirectory: configuration.runtimeDirectory,
-                nodeName: configuration.nodeName,
-                engineSocket: engineSocket,
-                overlay: overlay,
-                listen: configuration.cluster?.listen,
-                advertise: configuration.cluster?.advertise,
-                begins: configuration.cluster?.begins ?? false,
-                conflicts: conflicts
-            ),
+        var settings = NodeDriver.Settings(
+            folder: SwarmFolder(stateDirectory: configuration.stateDirectory),
+            machine: MachineFacts.read(name: configuration.nodeName)
+        )
+        settings.engineSocket = engineSocket
+        settings.listen = configuration.cluster?.listen
+        settings.advertise = configuration.cluster?.advertise
+        let around = SwarmHost.Surroundings(
             loop: loop,
             gossip: gossip,
+            engine: EngineLink(socketPath: engineSocket, machine: settings.machine),
+            overlay: overlay,
+            folder: settings.folder,
+            runtimeDirectory: configuration.runtimeDirectory,
             logger: logger
         )
+        let host = SwarmHost(around, conflicts: conflicts, runsTasks: engineSocket != nil)
+        return try SwarmService(settings, host: host)
     }
 
     private func bind(
@@ -178,17 +183,22 @@ package struct Daemon: Sendable {
         _ logger: Logger
     ) async throws -> APIServer {
         let local = LocalAPI(loop: loop, gossip: gossip, swarm: swarm)
-        let docker = DockerRoutes(
-            swarm: swarm,
-            access: EngineAccess(socketPath: swarm.engineSocket)
-        )
+        let access = EngineAccess(socketPath: swarm.settings.engineSocket)
+        let docker = DockerRoutes(swarm: swarm, access: access)
+        let backups = SwarmRoutes(swarm: swarm, access: access)
         @Sendable func isLocal(_ request: APIRequest) -> Bool {
             request.path.first == WaggleRoute.prefix.first
         }
         let handler = APIExchangeHandler(
-            bodyMode: { isLocal($0) ? .collected : EngineProxy.bodyMode(of: $0) },
+            bodyMode: { request in
+                if SwarmRoutes.concerns(request) { return .streamed }
+                return isLocal(request) ? .collected : EngineProxy.bodyMode(of: request)
+            },
             answer: { request, input in
-                isLocal(request)
+                if SwarmRoutes.concerns(request) {
+                    return .whole(await backups.answer(request, input))
+                }
+                return isLocal(request)
                     ? .whole(await local.answer(request)) : await docker.answer(request, input)
             }
         )
@@ -209,7 +219,7 @@ package struct Daemon: Sendable {
                 metadata: ["address": "\(listen)"]
             )
         }
-        sockets.warn(of: server.notices, engine: swarm.engineSocket, logger)
+        sockets.warn(of: server.notices, engine: swarm.settings.engineSocket, logger)
         return server
     }
 
@@ -222,8 +232,8 @@ package struct Daemon: Sendable {
         guard request.method == "GET" else { return .failure(405, "only GET is answered here") }
         switch request.path {
         case ["metrics"]:
-            let reading = await swarm.gossip.service?.reading()
-            let part = await swarm.reading()
+            let reading = await swarm.host.around.gossip.service?.reading()
+            let part = swarm.reading()
             let text = try? await loop.perform { state in MetricsText.text(state, reading, part) }
             return text.map { .text($0) } ?? .failure(503, "the daemon is stopping")
         case ["healthz"]:

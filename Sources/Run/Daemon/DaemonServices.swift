@@ -1,3 +1,4 @@
+import Configuration
 import HTTPAPI
 import LinuxSystem
 import Logging
@@ -56,7 +57,7 @@ struct ReloadService: Service {
     let hangups: UnixSignalsSequence
     let loop: ControlLoop
     let gossip: GossipControl
-    let overlay: Board<Configuration.Overlay>
+    let overlay: Watched<Configuration.Overlay>
     let reread: @Sendable () throws -> Configuration
     let logger: Logger
 

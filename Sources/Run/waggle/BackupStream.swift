@@ -2,6 +2,7 @@ import FoundationEssentials
 import Journal
 package import JournalWire
 import LinuxSystem
+import RaftNode
 
 /// Reads and writes backup files.
 package enum BackupStream {
@@ -9,15 +10,17 @@ package enum BackupStream {
     /// on disk.
     ///
     /// `key`: the content of a key file, to encrypt the backup.
-    package static func write(
+    @discardableResult
+    package static func write<Value>(
         _ path: String,
         key: [UInt8]? = nil,
-        _ work: (_ put: ([UInt8]) throws -> Void) throws -> Void
-    ) throws {
+        _ work: (_ put: ([UInt8]) throws -> Void) throws -> Value
+    ) throws -> Value {
         let unfinished = path + ".tmp"
         let name = URL(fileURLWithPath: unfinished).lastPathComponent
         let disk = try DirectoryDisk(sharing: folder(of: path))
         let file = try disk.create(name)
+        let value: Value
         do {
             defer { disk.close(file) }
             var cipher = key.map { BackupCipher(key: $0) }
@@ -27,7 +30,7 @@ package enum BackupStream {
                 offset += bytes.count
             }
             if let cipher { try put(cipher.head) }
-            try work { bytes in try put(cipher?.seal(bytes) ?? bytes) }
+            value = try work { bytes in try put(cipher?.seal(bytes) ?? bytes) }
             try disk.sync(file)
         } catch {
             try? disk.remove(name)
@@ -35,6 +38,7 @@ package enum BackupStream {
         }
         try FileManager.default.moveItem(atPath: unfinished, toPath: path)
         try syncFolder(of: path)
+        return value
     }
 
     /// Passes each record of a file to `each` after checking it.
@@ -43,24 +47,15 @@ package enum BackupStream {
         key: [UInt8]? = nil,
         each: (BackupFile.Record) throws -> Void
     ) throws {
+        try JournalBackup.read(next: try source(path, key: key).next, each: each)
+    }
+
+    /// The bytes of a file, decrypted.
+    static func source(_ path: String, key: [UInt8]?) throws -> BackupSource {
         // The path may be a link to the newest backup.
         let file = URL(fileURLWithPath: path).resolvingSymlinksInPath()
         let disk = try DirectoryDisk(lookingAt: folder(of: file.path))
-        let source = try BackupSource(disk, file.lastPathComponent, key: key)
-        try checkHead(source.next(BackupFile.headBytes))
-        var reader = BackupReader()
-        while true {
-            let front = try source.next(8)
-            let length = try lengthOf(front, reader)
-            let rest = try source.next(length - 8)
-            let record = try recordOf(front + rest, &reader, length)
-            try each(record)
-            guard case .end = record else { continue }
-            if try !source.next(1).isEmpty {
-                throw BackupFile.Fault.length(offset: reader.offset)
-            }
-            return
-        }
+        return try BackupSource(disk, file.lastPathComponent, key: key)
     }
 
     /// The content of a key file.
@@ -73,28 +68,6 @@ package enum BackupStream {
         let most = SealedBackup.keyFileBytesMax + 1
         let count = try disk.read(opened, at: 0, count: most, into: &bytes)
         return Array(bytes.prefix(count))
-    }
-
-    private static func checkHead(_ head: [UInt8]) throws(BackupFile.Fault) {
-        try BackupFile.check(head: head.span)
-    }
-
-    private static func lengthOf(
-        _ front: [UInt8],
-        _ reader: BackupReader
-    ) throws(BackupFile.Fault) -> Int {
-        try reader.length(of: front.span)
-    }
-
-    private static func recordOf(
-        _ bytes: [UInt8],
-        _ reader: inout BackupReader,
-        _ length: Int
-    ) throws(BackupFile.Fault) -> BackupFile.Record {
-        guard bytes.count == length else {
-            throw .length(offset: reader.offset + bytes.count)
-        }
-        return try reader.record(bytes.span)
     }
 
     private static func folder(of path: String) -> String {

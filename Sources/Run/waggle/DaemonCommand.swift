@@ -1,4 +1,5 @@
 package import ArgumentParser
+import Configuration
 import Daemon
 import HTTPAPI
 import LinuxSystem

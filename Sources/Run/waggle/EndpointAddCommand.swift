@@ -1,6 +1,7 @@
 import ArgumentParser
 import HTTPAPI
 import JSONWire
+import Names
 
 extension EndpointCommand {
     struct Add: AsyncParsableCommand {

@@ -11,14 +11,24 @@ extension JournalCopies {
         keyFile: String? = nil,
         _ work: () throws -> Value
     ) throws -> Value {
+        try run(as: "journal \(command)", path, keyFile: keyFile, work)
+    }
+
+    /// `command`: all of its words.
+    static func run<Value>(
+        as command: String,
+        _ path: String,
+        keyFile: String?,
+        _ work: () throws -> Value
+    ) throws -> Value {
         do {
             return try work()
         } catch let failure as CommandFailure {
             throw failure
         } catch let fault as BackupKeyFault {
-            throw failure(of: fault, "journal \(command)", path, keyFile ?? "")
+            throw failure(of: fault, command, path, keyFile ?? "")
         } catch let fault as BackupFile.Fault {
-            throw CommandFailure(.failed, what: "journal \(command)", why: "\(path): \(fault)")
+            throw CommandFailure(.failed, what: command, why: "\(path): \(fault)")
         } catch {
             var why = "\(error)"
             var status = CommandStatus.failed
@@ -34,7 +44,7 @@ extension JournalCopies {
             case let error as SystemError where error.isNoSuchFile: status = .absent
             default: break
             }
-            throw CommandFailure(status, what: "journal \(command)", why: why, advice: advice)
+            throw CommandFailure(status, what: command, why: why, advice: advice)
         }
     }
 
@@ -57,7 +67,7 @@ extension JournalCopies {
                 .usage,
                 what: what,
                 why: "\(path) is not encrypted",
-                advice: "leave out --key-file"
+                advice: what == "restore" ? "use a file of 'waggle backup'" : "leave out --key-file"
             )
         case .otherKey:
             CommandFailure(

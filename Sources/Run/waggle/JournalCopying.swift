@@ -1,4 +1,3 @@
-import Daemon
 import ArgumentParser
 import FoundationEssentials
 import Glibc
@@ -132,7 +131,7 @@ package enum JournalCopies {
     private static let attemptsMax = 5
 
     /// The key in a file; nil without a file.
-    private static func key(_ file: String?) throws -> [UInt8]? {
+    static func key(_ file: String?) throws -> [UInt8]? {
         guard let file else { return nil }
         let key = try BackupStream.key(in: file)
         guard (SealedBackup.keyFileBytesMin...SealedBackup.keyFileBytesMax).contains(key.count)
@@ -165,20 +164,11 @@ package enum JournalCopies {
         var attempt = 1
         while true {
             do {
-                let journal = try Journal.look(
-                    at: DirectoryDisk(lookingAt: path),
-                    unlockKey: unlockKey
-                )
-                let plan = try ClusterCopy.look(at: journal, as: journal.identity)
-                try BackupStream.write(file, key: key) { put in
-                    var writer = BackupWriter()
-                    try put(BackupFile.head)
-                    // The node's private key is sealed with them.
-                    if isLocked, let keys { try put(writer.bytes(of: .keys(keys))) }
-                    try ClusterCopy.records(of: journal) { try put(writer.bytes(of: $0)) }
-                    try put(writer.end())
+                // The node's private key is sealed with the keys.
+                let first = isLocked ? keys.map { [BackupFile.Record.keys($0)] } ?? [] : []
+                return try BackupStream.write(file, key: key) { put in
+                    try JournalBackup.write(path, unlockKey: unlockKey, first: first, put: put)
                 }
-                return plan
             } catch {
                 guard attempt < attemptsMax else { throw error }
                 attempt += 1
@@ -203,44 +193,9 @@ package enum JournalCopies {
                 advice: "give the name of a folder that is not there, or is empty"
             )
         }
-        var plan: ClusterCopy.Plan?
-        var settings = JournalSettings()
-        try BackupStream.read(file, key: key) { record in
-            switch record {
-            case .origin(let old, let index, let term):
-                let new = JournalIdentity(
-                    high: KernelRandom.uint64(),
-                    low: KernelRandom.uint64(),
-                    epoch: 1,
-                    node: node ?? old.node,
-                    holdsSecrets: old.holdsSecrets
-                )
-                plan = ClusterCopy.Plan(old: old, new: new, snapshotIndex: index, lastTerm: term)
-            case .state(let state): plan?.state = state
-            case .entry(let entry):
-                plan?.lastIndex = entry.index
-                plan?.lastTerm = entry.term
-            case .keys(let keys): settings.keys = keys
-            case .mark, .piece, .end: break
-            }
+        return try JournalBackup.restore(to: bare(path), node: node) { each in
+            try BackupStream.read(file, key: key, each: each)
         }
-        guard let plan else { throw BackupFile.Fault.length(offset: BackupFile.headBytes) }
-        let unfinished = try fresh(bare(path) + ".restoring")
-        var copy = try ClusterCopy(into: unfinished, as: plan.new, settings)
-        try BackupStream.read(file, key: key) { try copy.take($0) }
-        try copy.finish()
-        if found != nil { try manager.removeItem(atPath: path) }
-        try manager.moveItem(atPath: unfinished, toPath: bare(path))
-        try BackupStream.syncFolder(of: bare(path))
-        return plan
-    }
-
-    /// Removes the remains of an interrupted attempt.
-    private static func fresh(_ path: String) throws -> String {
-        if FileManager.default.fileExists(atPath: path) {
-            try FileManager.default.removeItem(atPath: path)
-        }
-        return path
     }
 
     private static func bare(_ path: String) -> String {

@@ -1,7 +1,7 @@
 import ArgumentParser
-import Daemon
 import Base
 import LinuxSystem
+import NodeStore
 
 /// The unlock key of a locked swarm, for commands that read a manager's log.
 ///

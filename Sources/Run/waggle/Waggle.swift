@@ -32,7 +32,13 @@ package struct Waggle: AsyncParsableCommand {
                     QueryCommand.self, JournalCommand.self,
                 ]
             ),
-            CommandGroup(name: "Swarm", subcommands: [SetupCommand.self, ImportCommand.self]),
+            CommandGroup(
+                name: "Swarm",
+                subcommands: [
+                    SetupCommand.self, BackupCommand.self, RestoreCommand.self,
+                    ReconnectCommand.self, ImportCommand.self,
+                ]
+            ),
             CommandGroup(name: "Simulate", subcommands: [SimulateCommand.self]),
         ]
     )

@@ -5,9 +5,9 @@ import Synchronization
 
 /// Runs a node's tasks as containers of the local engine.
 ///
-/// `run()` owns the engine `Work`: it passes on tasks, events and results, and executes steps and
-/// reports, each in a task of its own. Containers live on when it ends; the next run finds them by
-/// their labels.
+/// It passes the container engine's events and the results of steps to the engine `Work`, and carries
+/// out its steps, each in a task of its own. Containers keep running when it ends; the next agent
+/// finds them by their labels.
 package final class Agent: Sendable {
     /// What users are told of the engine.
     package struct Status: Hashable, Sendable {
@@ -18,21 +18,10 @@ package final class Agent: Sendable {
         package var problem: String?
     }
 
-    enum Message: Sendable {
-        /// A new set of tasks waits to be taken.
-        case assigned
-        case input(Work.Input)
-        case connected(EngineClient)
-        case wake
-    }
-
     private struct Shared {
         var status: Status
+        /// Nil while the engine is away.
         var engine: EngineClient?
-        /// The newest set of tasks, until `run()` takes it.
-        var tasks: [SwarmTask]?
-        /// Whether nothing of any task is left.
-        var isEmpty = false
     }
 
     /// Between attempts to reach the engine.
@@ -40,30 +29,25 @@ package final class Agent: Sendable {
     private static let retryMillisecondsMax = 1_000
     /// Between two questions for the engine's plugins and labels.
     private static let describePeriod = Duration.seconds(15)
-    /// Between two looks at whether all containers are gone.
-    private static let leaveMilliseconds = 20
 
     private let http: HTTPClient
     private let node: AgentNode
-    private let hooks: AgentHooks
-    private let rules: Work.Rules
     private let shared: Mutex<Shared>
-    /// Holds one message for each open step, report and event, and one for a set of tasks.
-    private let messages: AsyncStream<Message>
-    private let inbox: AsyncStream<Message>.Continuation
+    private let steps: AgentSteps
+    private let post: @Sendable (Work.Input) -> Void
 
+    /// `post`: passes an input to `Work`; called on any thread.
     package init(
         socketPath: String,
         node: AgentNode,
         hooks: AgentHooks,
-        rules: Work.Rules = Work.Rules()
+        post: @escaping @Sendable (Work.Input) -> Void
     ) {
         http = HTTPClient(socketPath: socketPath)
         self.node = node
-        self.hooks = hooks
-        self.rules = rules
+        self.post = post
         shared = Mutex(Shared(status: Status(socket: socketPath)))
-        (messages, inbox) = AsyncStream.makeStream()
+        steps = AgentSteps(node, hooks, post: post)
     }
 
     // MARK: For the daemon
@@ -73,47 +57,8 @@ package final class Agent: Sendable {
     /// Requests to the engine that no task needs; nil while it is away.
     package var engine: EngineClient? { shared.withLock { $0.engine } }
 
-    /// Gives the agent all tasks of its node; containers of others are removed.
-    ///
-    /// The first set must be current, since an outdated one would end newer tasks. Any thread may
-    /// call it; a newer set replaces one that waits.
-    package func assign(_ tasks: [SwarmTask]) {
-        let isFirst = shared.withLock { shared in
-            defer { shared.tasks = tasks }
-            return shared.tasks == nil
-        }
-        if isFirst { inbox.yield(.assigned) }
-    }
-
-    /// Tells the agent of new and changed tasks, and of those that managers have deleted.
-    ///
-    /// It costs less than a whole set, which has to come first.
-    package func change(_ tasks: [SwarmTask], deleted: [TaskID] = []) {
-        inbox.yield(.input(.changed(tasks, deleted: deleted)))
-    }
-
-    /// Says whether other nodes send no connections to this one, whose tasks then end at once.
-    package func isolate(_ isIsolated: Bool) { inbox.yield(.input(.isolated(isIsolated))) }
-
-    /// Shows a problem at a running task; empty: there is none any more.
-    package func note(_ problem: String, at task: TaskID) {
-        inbox.yield(.input(.noted(task, problem: problem)))
-    }
-
-    /// Kills and removes all containers of the node's tasks, for a node that leaves its swarm.
-    ///
-    /// Returns whether all are gone; they are not while the engine is away.
-    package func leave(timeoutMilliseconds: Int) async -> Bool {
-        shared.withLock { $0.isEmpty = false }
-        inbox.yield(.input(.leave))
-        let end = ContinuousClock.now + .milliseconds(timeoutMilliseconds)
-        while !shared.withLock({ $0.isEmpty }) {
-            if Task.isCancelled || ContinuousClock.now >= end { return false }
-            // The sleep only throws when the task is cancelled.
-            try? await Task.sleep(for: .milliseconds(Self.leaveMilliseconds))
-        }
-        return true
-    }
+    /// Begins or cancels what `Work` asks for; its reports are for the caller.
+    package func perform(_ output: Work.Output) { steps.perform(output) }
 
     /// Opens the log of a task that has a container on this node.
     package func log(
@@ -127,27 +72,10 @@ package final class Agent: Sendable {
         return try await TaskLog(engine, task, query)
     }
 
-    /// Works until its task is cancelled; it may only be called once.
+    /// Follows the engine until its task is cancelled, and then ends all steps.
     package func run() async {
-        let watch = Task { await watchEngine() }
-        var loop = AgentLoop(node, hooks, rules) { [inbox] in inbox.yield($0) }
-        for await message in messages {
-            if case .assigned = message {
-                let tasks = shared.withLock { shared in
-                    defer { shared.tasks = nil }
-                    return shared.tasks
-                }
-                if let tasks { loop.handle(.input(.assigned(tasks))) }
-            } else {
-                loop.handle(message)
-            }
-            let isEmpty = loop.isEmpty
-            shared.withLock { $0.isEmpty = isEmpty }
-        }
-        inbox.finish()
-        watch.cancel()
-        await watch.value
-        await loop.finish()
+        await watchEngine()
+        await steps.finish()
     }
 
     // MARK: The engine
@@ -178,11 +106,14 @@ package final class Agent: Sendable {
             shared.status.problem = nil
         }
         connected()
-        inbox.yield(.connected(engine))
+        steps.use(engine)
+        post(.connected)
         let describing = Task { await describe(by: engine) }
         defer { describing.cancel() }
         while let event = try await events.next() {
-            if let input = try await input(event, engine) { inbox.yield(.input(input)) }
+            guard let input = try await input(event, engine) else { continue }
+            if case .seen(let container, nil) = input { steps.forget(container.id) }
+            post(input)
         }
         lose("the container engine has ended its events")
     }
@@ -218,6 +149,6 @@ package final class Agent: Sendable {
             }
             return shared.engine != nil || shared.status.problem != problem
         }
-        if isNews { inbox.yield(.input(.disconnected(problem))) }
+        if isNews { post(.disconnected(problem)) }
     }
 }

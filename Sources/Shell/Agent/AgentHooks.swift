@@ -32,10 +32,6 @@ package struct AgentHooks: Sendable {
     package var drain: @Sendable (TaskID) async throws -> Void
     /// Removes the interfaces and closes the resolver; the task has ended.
     package var unwire: @Sendable (TaskID) async throws -> Void
-    /// Brings statuses to the managers.
-    ///
-    /// It returns once the log holds them, whether managers took or refused each of them.
-    package var report: @Sendable ([TaskStatusReport]) async throws -> Void
     /// Tells the operator of something that does not make a task fail.
     package var warn: @Sendable (String) -> Void = { _ in }
 
@@ -50,8 +46,7 @@ package struct AgentHooks: Sendable {
         clear: @escaping @Sendable (TaskID) async throws -> Void = { _ in },
         announce: @escaping @Sendable (SwarmTask) async throws -> Void,
         drain: @escaping @Sendable (TaskID) async throws -> Void,
-        unwire: @escaping @Sendable (TaskID) async throws -> Void,
-        report: @escaping @Sendable ([TaskStatusReport]) async throws -> Void
+        unwire: @escaping @Sendable (TaskID) async throws -> Void
     ) {
         self.isOnHost = isOnHost
         self.wire = wire
@@ -61,6 +56,5 @@ package struct AgentHooks: Sendable {
         self.announce = announce
         self.drain = drain
         self.unwire = unwire
-        self.report = report
     }
 }

@@ -11,8 +11,10 @@ package enum PauseImage {
     static var archive: [UInt8] {
         #if arch(arm64)
         tar(name: "pause", contents: program(machine: 183, arm64))
-        #else
+        #elseif arch(x86_64)
         tar(name: "pause", contents: program(machine: 62, x86))
+        #else
+        #error("the pause program exists for amd64 and arm64 only")
         #endif
     }
 

@@ -5,6 +5,7 @@ import LinuxSystem
 import OpenSSL
 package import Raft
 package import SwarmCore
+import Synchronization
 
 /// What a node gets when it joins a swarm.
 package struct JoinedNode: Sendable {
@@ -71,19 +72,26 @@ package enum JoinCall {
     ) async throws -> Answer {
         let milliseconds = UInt64(max(0, limit / .milliseconds(1)))
         let deadline = Clock.now().advanced(milliseconds: milliseconds)
-        return try await withCheckedThrowingContinuation { continuation in
-            do throws(SystemError) {
-                // The calls below block.
-                _ = try PinnedThread(name: "waggle-join") {
-                    continuation.resume(with: Result { try ask(managers, deadline, question) })
-                }
-            } catch { continuation.resume(throwing: error) }
+        let cancellation = JoinCancellation()
+        return try await withTaskCancellationHandler {
+            try await withCheckedThrowingContinuation { continuation in
+                do throws(SystemError) {
+                    // The calls below block.
+                    _ = try PinnedThread(name: "waggle-join") {
+                        let result = Result { try ask(managers, deadline, cancellation, question) }
+                        continuation.resume(with: result)
+                    }
+                } catch { continuation.resume(throwing: error) }
+            }
+        } onCancel: {
+            cancellation.isSet.store(true, ordering: .relaxed)
         }
     }
 
     private static func ask<Answer>(
         _ managers: [String],
         _ deadline: Moment,
+        _ cancellation: JoinCancellation,
         _ question: (ManagerCall) throws(JoinFault) -> Answer
     ) throws(JoinFault) -> Answer {
         while true {
@@ -98,7 +106,9 @@ package enum JoinCall {
                 let share = left / UInt64(others.count + 1)
                 let limit = Clock.now().advanced(milliseconds: share)
                 do throws(JoinFault) {
-                    return try question(ManagerCall(manager, until: limit, port: defaultPort))
+                    return try question(
+                        ManagerCall(manager, until: limit, port: defaultPort, cancellation)
+                    )
                 } catch {
                     // Only the leader refuses, so no other manager has a better answer.
                     if case .refused = error { throw error }
@@ -114,6 +124,15 @@ package enum JoinCall {
             guard fault.isPassing, next < deadline else { throw fault }
             JoinTalk.pause(until: next)
         }
+    }
+}
+
+/// Set when the caller no longer waits, so that no manager is asked afterwards.
+final class JoinCancellation: Sendable {
+    let isSet = Atomic(false)
+
+    func check() throws(JoinFault) {
+        if isSet.load(ordering: .relaxed) { throw .refused("the request was cancelled") }
     }
 }
 

@@ -7,36 +7,19 @@ typealias LinkReply<Value> = @Sendable (Result<Value, ManagerLink.Failure>) -> V
 
 /// A request for the link's thread.
 enum LinkPost: Sendable {
-    case describe(NodeDescription)
-    case attach([AttachmentRequest])
-    /// Each report has a number of its own.
-    case report(UInt64, [TaskStatusReport], LinkReply<Void>)
-    /// The report's sender does not wait any more.
-    case dropReport(UInt64)
-    case leave(LinkReply<Void>)
     case openLog(LogID, LinkReply<UInt64>)
     case write(UInt64, LogFrame, LinkReply<Void>)
     case endLog(UInt64, String)
     case dropLog(UInt64)
-    /// Ask the leader for a log.
-    case wantLog(LogID, TaskID, LogQuery)
-    /// This node's own manager, and where it is reached from here.
-    case serve(String, SocketEndpoint?)
-    /// This node's own manager has issued a certificate.
-    case renew(PortIdentity)
     /// The addresses of the manager that was looked up last.
     case resolved(UInt64, [IPAddress], port: UInt16)
-    case stop
 
     /// Answers a caller who waits.
     func refuse(_ failure: ManagerLink.Failure) {
         switch self {
-        case .report(_, _, let reply), .leave(let reply), .write(_, _, let reply):
-            reply(.failure(failure))
+        case .write(_, _, let reply): reply(.failure(failure))
         case .openLog(_, let reply): reply(.failure(failure))
-        case .describe, .attach, .dropReport, .endLog, .dropLog, .wantLog, .serve, .renew,
-            .resolved, .stop:
-            break
+        case .endLog, .dropLog, .resolved: break
         }
     }
 }

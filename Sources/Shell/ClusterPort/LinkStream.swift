@@ -17,6 +17,7 @@ final class LinkStream {
     var opening: (id: LogID, reply: LinkReply<UInt64>)?
     /// Who waits for room, or for the end.
     var writers: [LinkReply<Void>] = []
+    var wasSession = false
     /// When the connection is closed; nil while a log is open.
     private(set) var deadline: Moment?
 

@@ -10,9 +10,17 @@ struct ManagerCall {
     private let name: String
     private let endpoint: SocketEndpoint
     private let deadline: Moment
+    private let cancellation: JoinCancellation
 
     /// Looks up the manager's address.
-    init(_ name: String, until deadline: Moment, port: UInt16) throws(JoinFault) {
+    init(
+        _ name: String,
+        until deadline: Moment,
+        port: UInt16,
+        _ cancellation: JoinCancellation
+    ) throws(JoinFault) {
+        try cancellation.check()
+        self.cancellation = cancellation
         self.name = name
         self.deadline = deadline
         switch SeedAddress(name, defaultPort: port) {
@@ -101,13 +109,17 @@ struct ManagerCall {
         _ question: NodeMessage,
         _ context: borrowing TLSContext
     ) throws(JoinFault) -> (answer: DispatchMessage, address: IPAddress?) {
-        let answer: DispatchMessage
-        let address: IPAddress?
+        let talk: JoinTalk
         do throws(StreamFault) {
-            let talk = try JoinTalk(endpoint, context, until: deadline)
-            answer = try talk.ask(question)
-            address = talk.localAddress
+            talk = try JoinTalk(endpoint, context, until: deadline)
         } catch { throw fault(for: error) }
+        // The connection may have taken seconds.
+        try cancellation.check()
+        let answer: DispatchMessage
+        do throws(StreamFault) {
+            answer = try talk.ask(question)
+        } catch { throw fault(for: error) }
+        let address = talk.localAddress
         guard case .refused(let refusal) = answer else { return (answer, address) }
         switch refusal.kind {
         case .later, .elsewhere: throw .postponed(refusal.reason, leader: refusal.leader)

@@ -1,184 +1,299 @@
 package import Base
-import LinuxSystem
+import ClusterWire
+import DequeModule
+package import LinuxSystem
+import OpenSSL
 package import SwarmCore
-import Synchronization
 
-/// A node's connection to the managers of its swarm.
+/// A node's connections to the managers of its swarm, and its certificate.
 ///
-/// One thread serves it and the logs that managers ask for. The engine `NodeSession` decides.
-package final class ManagerLink: Sendable {
-    /// What managers want from the node; called on the link's thread, which they must not block
-    /// for long.
-    package struct Hooks: Sendable {
-        package var welcome: @Sendable (Welcome) -> Void
-        package var assign: @Sendable (AssignmentChange) -> Void
-        /// Managers may have replaced the node's tasks, so their names are drained, until false.
-        package var isolated: @Sendable (Bool) -> Void
-        /// The node has a new certificate, and perhaps a new key: keep them.
-        package var renewed: @Sendable (PortIdentity) -> Void
-        /// The node is no member any more; the text says why.
-        package var removed: @Sendable (String) -> Void
-        /// Send the log of a task with `openLog`.
-        package var sendLog: @Sendable (LogID, TaskID, LogQuery) -> Void
-        /// Why there is no session, for the operator; nil once there is one.
-        package var trouble: @Sendable (String?) -> Void
-
-        package init(
-            welcome: @escaping @Sendable (Welcome) -> Void,
-            assign: @escaping @Sendable (AssignmentChange) -> Void,
-            isolated: @escaping @Sendable (Bool) -> Void,
-            renewed: @escaping @Sendable (PortIdentity) -> Void,
-            removed: @escaping @Sendable (String) -> Void,
-            sendLog: @escaping @Sendable (LogID, TaskID, LogQuery) -> Void,
-            trouble: @escaping @Sendable (String?) -> Void
-        ) {
-            self.welcome = welcome
-            self.assign = assign
-            self.isolated = isolated
-            self.renewed = renewed
-            self.removed = removed
-            self.sendLog = sendLog
-            self.trouble = trouble
-        }
+/// It belongs to the thread that drives the engine `NodeSession`: that thread waits here, passes
+/// the events to the engine, and the engine's outputs back.
+package final class ManagerLink {
+    package enum Event: Sendable {
+        case session(NodeSession.Input)
+        /// The node has a new certificate, and perhaps a new key or root: keep them.
+        case renewed(PortIdentity)
+        /// A problem with the certificate, for the operator; nil once it is solved.
+        case trouble(String?)
+        /// The manager has read everything on a session that was closed, or never will.
+        case closed
     }
 
-    /// What was asked of the managers may not have reached them.
+    /// A log cannot be sent.
     package struct Failure: Error, CustomStringConvertible {
         package let description: String
 
-        static let cancelled = Failure(description: "the sender of the report has gone")
         static let stopped = Failure(description: "the node's connection to managers has stopped")
     }
 
-    private let inbox: LinkInbox
-    private let thread: PinnedThread
-    private let lastReport = Atomic<UInt64>(0)
+    /// The connection of the session.
+    private struct Session {
+        var stream: SecureStream<DispatchMessage>?
+        /// What happened to it before its next message.
+        var inputs = Deque<NodeSession.Input>()
+        /// What ends it after its last message.
+        var fault: StreamFault?
+    }
 
-    /// Begins to look for a manager.
+    /// The silence in seconds after which the manager's machine counts as dead.
     ///
-    /// `managers`: addresses such as `10.0.0.1:2377`. `address`: where other nodes reach this one;
-    /// empty for that of the connection.
+    /// Its kernel answers however busy the manager is, and another one may lead by then.
+    private static let silenceSeconds: Int32 = 2
+    private static let inboxToken = UInt64.max
+    private static let ownerToken = UInt64.max - 1
+
+    package let logs: LinkLogs
+    let poller: Poller
+    private var identity: PortIdentity
+    private var context: PortContext
+    /// Of the next identity: the key of the certificate request that was sent last, and the swarm's
+    /// root certificate as managers said last.
+    private var pending: (key: [UInt8], root: [UInt8]) = ([], [])
+    var scratch = StreamScratch()
+    private var session = Session()
+    var routes = LinkRoutes()
+    /// Logs, and sessions that have ended.
+    var others: [UInt64: LinkStream] = [:]
+    var events = Deque<Event>()
+    private var lastToken: UInt64 = 0
+    /// The token of the manager whose name is being looked up.
+    private var resolving: UInt64?
+    private var ready: [Poller.Event] = []
+
+    /// `signal`: ends `wait` too; its owner clears it.
     ///
     /// Throws: `SystemError`, and faults of an identity whose texts do not belong together.
-    package init(
-        _ identity: PortIdentity,
-        managers: [String],
-        address: String = "",
-        hooks: Hooks
-    ) throws {
-        let context = try PortContext(identity, allowsExpired: false)
-        let inbox = try LinkInbox()
+    package init(_ identity: PortIdentity, wakingOn signal: WakeSignal) throws {
         let poller = try Poller()
-        try poller.add(inbox.signal.raw, token: LinkLoop.inboxToken, for: .read)
-        let handed = Handed(poller)
-        self.inbox = inbox
-        thread = try PinnedThread(name: "waggle-link") {
-            guard let poller = handed.take() else { return }
-            let session = NodeSession(
-                managers: managers,
-                address: address,
-                seed: KernelRandom.uint64(),
-                at: Clock.now()
-            )
-            var loop = LinkLoop(session, identity, context, poller, hooks, inbox)
-            loop.run()
-        }
+        let inbox = try LinkInbox()
+        try poller.add(inbox.signal.raw, token: Self.inboxToken, for: .read)
+        try poller.add(signal.raw, token: Self.ownerToken, for: .read)
+        context = try PortContext(identity, allowsExpired: false)
+        self.identity = identity
+        self.poller = poller
+        logs = LinkLogs(inbox: inbox)
+        tellAge()
     }
 
-    deinit { inbox.post(.stop) }
-
-    /// Tells managers what the node is, now and whenever it has changed.
-    package func describe(_ description: NodeDescription) { inbox.post(.describe(description)) }
-
-    /// Names all containers outside of services that the node wants on attachable networks.
-    ///
-    /// `Hooks.assign` brings a task for each, with an address, or rejected and with the reason.
-    package func attach(_ wanted: [AttachmentRequest]) { inbox.post(.attach(wanted)) }
-
-    /// Reports statuses, and returns once the managers' log holds them.
-    ///
-    /// Throws: `Failure` if they may be lost; report them again. So it is after a cancellation, since
-    /// there may be no manager for long.
-    package func report(_ reports: [TaskStatusReport]) async throws {
-        let number = lastReport.add(1, ordering: .relaxed).newValue
-        try await withTaskCancellationHandler {
-            try await withCheckedThrowingContinuation { continuation in
-                inbox.post(.report(number, reports) { continuation.resume(with: $0) })
-                // The handler below may have run before that.
-                if Task.isCancelled { inbox.post(.dropReport(number)) }
-            }
-        } onCancel: {
-            inbox.post(.dropReport(number))
-        }
-    }
-
-    /// Tells managers that the node leaves the swarm; returns soon, even if none answers.
-    package func leave() async {
-        // It only fails after `stop`, which has closed the connection.
-        try? await ask { .leave($0) }
-    }
-
-    /// Opens the connection for a log that `Hooks.sendLog` has asked for.
-    ///
-    /// Throws: `Failure`.
-    package func openLog(_ id: LogID) async throws -> LogSender {
-        LogSender(try await ask { .openLog(id, $0) }, inbox)
-    }
-
-    /// Asks the leader for the log of a task; its node sends it to this node's own `ManagerPort`.
-    package func wantLog(_ id: LogID, _ task: TaskID, _ query: LogQuery) {
-        inbox.post(.wantLog(id, task, query))
+    deinit {
+        logs.inbox.close()
+        for other in others.values { other.fail(.stopped) }
     }
 
     /// Reaches this node's own manager at a local endpoint, because a NAT may not lead back to its
     /// advertised address.
     ///
-    /// `endpoint`: nil once the node is no manager any more.
+    /// `endpoint`: nil if the node runs no manager.
     package func serve(_ address: String, at endpoint: SocketEndpoint?) {
-        inbox.post(.serve(address, endpoint))
+        routes.own = endpoint.map { (address, $0) }
     }
 
-    /// Uses a certificate that this node's own manager has issued.
-    package func renew(_ identity: PortIdentity) { inbox.post(.renew(identity)) }
+    // MARK: Events
 
-    private func ask<Value: Sendable>(
-        _ post: (@escaping LinkReply<Value>) -> LinkPost
-    ) async throws -> Value {
-        try await withCheckedThrowingContinuation { continuation in
-            inbox.post(post { continuation.resume(with: $0) })
+    /// Sends what is queued, and waits until there may be events, or until `due`.
+    package func wait(until due: Moment?) {
+        flush()
+        let hasEvents = !events.isEmpty || !session.inputs.isEmpty
+        let limits = others.values.compactMap(\.deadline) + (due.map { [$0] } ?? [])
+        do throws(SystemError) {
+            try poller.wait(until: hasEvents ? .zero : limits.min(), into: &ready)
+        } catch {
+            // epoll_wait fails only for a bad descriptor, and this one is valid.
+            preconditionFailure("\(error)")
+        }
+        for event in ready {
+            if event.token == Self.inboxToken {
+                takePosts()
+            } else if event.token == session.stream?.token {
+                serve(event.ready)
+            } else if let other = others[event.token] {
+                serve(other, event.ready)
+            }
+        }
+        expire()
+    }
+
+    /// The next event; perform the engine's outputs before asking again, since it may close the
+    /// connection after a message.
+    package func next() -> Event? {
+        if let event = events.popFirst() { return event }
+        if let input = session.inputs.popFirst() { return .session(input) }
+        guard let stream = session.stream else { return nil }
+        do throws(StreamFault) {
+            if let message = try stream.next() { return .session(.received(message)) }
+            if let fault = session.fault { throw fault }
+            return nil
+        } catch {
+            stream.close(poller)
+            session = Session()
+            return .session(.closed("\(error)"))
         }
     }
 
-    /// Closes all connections; managers count the node as down after a while.
-    package func stop() {
-        inbox.post(.stop)
-        thread.join()
-    }
-}
-
-/// Sends the log of one task to a manager.
-///
-/// Dropping it closes the connection.
-package final class LogSender: Sendable {
-    private let token: UInt64
-    private let inbox: LinkInbox
-
-    init(_ token: UInt64, _ inbox: LinkInbox) {
-        self.token = token
-        self.inbox = inbox
-    }
-
-    deinit { inbox.post(.dropLog(token)) }
-
-    /// Sends a part, and returns once the next one may follow.
-    ///
-    /// Throws: `ManagerLink.Failure` once the log's reader has gone.
-    package func write(_ frame: LogFrame) async throws {
-        try await withCheckedThrowingContinuation { continuation in
-            inbox.post(.write(token, frame) { continuation.resume(with: $0) })
+    private func serve(_ ready: Poller.Interest) {
+        guard let stream = session.stream else { return }
+        let (wasConnected, wasOpen) = (stream.isConnected, stream.isOpen)
+        do throws(StreamFault) {
+            try stream.serve(ready, &scratch)
+        } catch { session.fault = error }
+        if !wasConnected, stream.isConnected { session.inputs.append(.reached) }
+        if !wasOpen, stream.isOpen {
+            stream.trustPeer()
+            session.inputs.append(.opened)
         }
     }
 
-    /// Ends the log; the reason is empty if there is no more of it.
-    package func end(_ reason: String = "") { inbox.post(.endLog(token, reason)) }
+    private func takePosts() {
+        logs.inbox.signal.clear()
+        for post in logs.inbox.take() {
+            guard case .resolved(let token, let addresses, let port) = post else {
+                take(post)
+                continue
+            }
+            guard token == resolving else { continue }
+            if let address = addresses.first {
+                connect(to: SocketEndpoint(address: address, port: port))
+            } else {
+                session.inputs.append(
+                    .closed("its name has no address; check it, and this machine's DNS")
+                )
+            }
+        }
+    }
+
+    // MARK: The session
+
+    /// Carries out an output of the engine, as far as it concerns connections and certificates.
+    package func perform(_ output: NodeSession.Output) {
+        switch output {
+        case .connect(let address): connect(to: address)
+        case .send(let message): session.stream?.send(message.frame)
+        case .close: endSession()
+        case .welcome(let welcome):
+            pending.root = welcome.root
+            trustRoot()
+        case .renew(let keepsKey): requestCertificate(keepsKey: keepsKey)
+        case .renewed(let certificate):
+            renew(PortIdentity(root: identity.root, certificate: certificate, key: pending.key))
+        case .sendLog(let id, _, _, let manager): routes.note(id, to: manager)
+        case .assign, .settled, .isolated, .removed, .trouble: break
+        }
+    }
+
+    private func newToken() -> UInt64 {
+        lastToken += 1
+        return lastToken
+    }
+
+    private func connect(to text: String) {
+        endSession()
+        switch routes.find(text) {
+        case .address(let endpoint): connect(to: endpoint)
+        case .host(let name, let port):
+            let token = newToken()
+            resolving = token
+            HostNames.resolve(name, isV4Only: false) { [inbox = logs.inbox] addresses in
+                inbox.post(.resolved(token, addresses, port: port))
+            }
+        case nil: session.inputs.append(.closed("invalid manager address: expected HOST:PORT"))
+        }
+    }
+
+    private func connect(to endpoint: SocketEndpoint) {
+        do throws(SystemError) {
+            session.stream = try open(endpoint, silenceSeconds: Self.silenceSeconds)
+            routes.current = endpoint
+        } catch { session.inputs.append(.closed("\(error)")) }
+    }
+
+    func open(
+        _ endpoint: SocketEndpoint,
+        silenceSeconds: Int32 = 20
+    ) throws(SystemError) -> SecureStream<DispatchMessage> {
+        let token = newToken()
+        let new = try SecureStream<DispatchMessage>(
+            connectingTo: endpoint,
+            context.tls,
+            expecting: PortIdentity.managerName,
+            token: token
+        )
+        try new.open(poller, silenceSeconds: silenceSeconds)
+        return new
+    }
+
+    private func flush() {
+        guard let stream = session.stream, stream.isConnected else { return }
+        do throws(StreamFault) {
+            try stream.flush()
+            stream.watch(poller)
+        } catch {
+            // The next event of the stream is the same error, after the messages before it.
+        }
+    }
+
+    /// Closes the session's connection after what is queued.
+    private func endSession() {
+        let stream = session.stream
+        (session, resolving) = (Session(), nil)
+        guard let stream else { return }
+        guard stream.isOpen else { return stream.close(poller) }
+        let other = LinkStream(stream)
+        other.wasSession = true
+        others[stream.token] = other
+        end(other)
+    }
+
+    // MARK: Certificates
+
+    /// Uses a new certificate, such as one that this node's own manager has issued.
+    package func renew(_ new: PortIdentity) {
+        guard use(new) else { return }
+        tellAge()
+        // The last node's renewal ends the rotation of the root, of which it may hear first.
+        trustRoot()
+    }
+
+    private func tellAge() {
+        guard let validity = try? Certificate(pem: identity.certificate).validity else { return }
+        let age = Clock.unixSeconds() - validity.lowerBound
+        let lifetime = validity.upperBound - validity.lowerBound
+        events.append(
+            .session(.certified(age: .seconds(max(0, age)), lifetime: .seconds(lifetime)))
+        )
+    }
+
+    private func requestCertificate(keepsKey: Bool) {
+        do {
+            let key = keepsKey ? try PrivateKey(pem: identity.key) : try PrivateKey()
+            pending.key = try key.pem()
+            events.append(.session(.requested(try CertificateRequest(for: key).pem())))
+        } catch { events.append(.trouble("the node's certificate cannot be renewed: \(error)")) }
+    }
+
+    /// Trusts the swarm's new root from now on, if there is one.
+    private func trustRoot() {
+        if pending.root.isEmpty || pending.root == identity.root { return }
+        do {
+            if use(try identity.trusting(pending.root)) { events.append(.trouble(nil)) }
+        } catch {
+            let reason = "the node's certificate is not of the swarm's new root: \(error);"
+            events.append(
+                .trouble(reason + " leave the swarm with \"docker swarm leave\" and join it again")
+            )
+        }
+    }
+
+    /// Keeps another identity; false if it is not usable.
+    private func use(_ new: PortIdentity) -> Bool {
+        do {
+            context = try PortContext(new, allowsExpired: false)
+        } catch {
+            events.append(.trouble("a manager sent a certificate that is not usable: \(error)"))
+            return false
+        }
+        identity = new
+        events.append(.renewed(new))
+        return true
+    }
 }

@@ -1,5 +1,6 @@
 package import Base
 package import JSONWire
+package import Names
 
 /// A request to `/waggle/v1` with validated parameters and body.
 ///

@@ -84,7 +84,7 @@ package struct ClusterCopy: ~Copyable {
     package mutating func take(_ record: BackupFile.Record) throws(RaftNodeError) {
         do throws(JournalError) {
             switch record {
-            case .origin, .keys: break
+            case .origin, .keys, .member: break
             case .state(let state): self.state = state
             case .mark(let mark): try begin(mark)
             case .piece(let piece):

@@ -77,7 +77,7 @@ package struct RaftNodeStatus: Hashable, Sendable {
     /// A host that falls silent is removed within about three seconds.
     package var reachable: Set<RaftID> = []
     /// The members that do not store this node's entries while it leads.
-    var notReplicating: Set<RaftID> = []
+    package var notReplicating: Set<RaftID> = []
     /// Why other members cannot be reached.
     package var faults: [RaftID: PeerFault] = [:]
     /// What this node last reported of members while it led.
@@ -95,11 +95,6 @@ package struct RaftNodeStatus: Hashable, Sendable {
     private static let strangersMax = 16
 
     package init() {}
-
-    /// The voters that are connected and store the log; a new member votes once it has all of it.
-    package var replicating: Set<RaftID> {
-        reachable.intersection(membership.voters).subtracting(notReplicating)
-    }
 
     mutating func note(_ message: RaftMessage, to own: RaftID, of cluster: ClusterIdentity) {
         if message.cluster == cluster { return }

@@ -9,7 +9,7 @@ package final class FakeManagers: Sendable {
     private struct State {
         var tasks: [TaskID: SwarmTask] = [:]
         var calls: [TaskID: [String]] = [:]
-        var agent: Agent?
+        var agent: LoneAgent?
         var files = TaskFiles()
     }
 
@@ -31,15 +31,15 @@ package final class FakeManagers: Sendable {
     package func run<Result>(
         engine socketPath: String,
         rules: Work.Rules = Work.Rules(),
-        _ body: (Agent) async throws -> Result
+        _ body: (LoneAgent) async throws -> Result
     ) async throws -> Result {
-        let agent = Agent(socketPath: socketPath, node: Self.node, hooks: hooks, rules: rules)
+        let agent = LoneAgent(socketPath: socketPath, node: Self.node, hooks: hooks)
         let tasks = state.withLock { state in
             state.agent = agent
             return state.tasks.values.map { $0 }
         }
-        agent.assign(tasks)
-        let run = Task { await agent.run() }
+        agent.post(.assigned(tasks))
+        let run = Task { await agent.run(rules) { take($0) } }
         do {
             let result = try await body(agent)
             await end(run)
@@ -77,8 +77,7 @@ package final class FakeManagers: Sendable {
             clear: { [self] id in note(id, "clear") },
             announce: { [self] task in note(task.id, "announce") },
             drain: { [self] id in note(id, "drain") },
-            unwire: { [self] id in note(id, "unwire") },
-            report: { [self] reports in take(reports) }
+            unwire: { [self] id in note(id, "unwire") }
         )
     }
 
@@ -89,7 +88,7 @@ package final class FakeManagers: Sendable {
             for task in tasks { state.tasks[task.id] = task }
             return state.agent
         }
-        agent?.change(tasks)
+        agent?.post(.changed(tasks, deleted: []))
     }
 
     /// Sends secrets and configs, which tasks wait for.
@@ -100,7 +99,7 @@ package final class FakeManagers: Sendable {
             state.tasks[id]?.desired = desired
             return (state.agent, state.tasks[id])
         }
-        if let task { agent?.change([task]) }
+        if let task { agent?.post(.changed([task], deleted: [])) }
     }
 
     package func delete(_ id: TaskID) {
@@ -108,7 +107,7 @@ package final class FakeManagers: Sendable {
             state.tasks[id] = nil
             return state.agent
         }
-        agent?.change([], deleted: [id])
+        agent?.post(.changed([], deleted: [id]))
     }
 
     package func task(_ id: TaskID) -> SwarmTask? { state.withLock { $0.tasks[id] } }

@@ -1,5 +1,6 @@
 import Base
 import JSONWire
+import Node
 import SwarmCore
 
 /// `/swarm`.

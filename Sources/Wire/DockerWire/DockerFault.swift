@@ -1,3 +1,4 @@
+package import Node
 package import SwarmCore
 
 /// An error as the API reports it: an HTTP status and a message for the user.
@@ -22,6 +23,19 @@ package struct DockerFault: Error, Hashable, Sendable {
             case .outOfSequence, .stale: 500
             }
         self.init(status, rejection.message)
+    }
+
+    /// The status and text for a command that the node has refused.
+    package init(_ fault: NodeFault) {
+        let status =
+            switch fault.kind {
+            case .invalid: 400
+            case .wrongKey: 401
+            case .conflict: 409
+            case .failed: 500
+            case .unavailable: 503
+            }
+        self.init(status, fault.description)
     }
 
     /// An object of that kind does not exist.

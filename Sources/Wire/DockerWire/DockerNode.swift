@@ -77,7 +77,7 @@ package struct DockerNode: Sendable {
     var reachableCount: Int { managers.count { $0.isReachable } }
 
     /// Throws: `DockerFault` unless this node has the cluster's state.
-    func checkManager() throws(DockerFault) {
+    package func checkManager() throws(DockerFault) {
         switch membership {
         case .manager: return
         case .inactive: throw Self.noManager

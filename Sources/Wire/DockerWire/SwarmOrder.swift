@@ -1,5 +1,5 @@
-package import Base
 import JSONWire
+package import Node
 package import SwarmCore
 
 /// A change of the node's membership, or of the swarm as a whole, with decoded parameters.
@@ -13,37 +13,6 @@ package enum SwarmOrder: Hashable, Sendable {
     case update(UpdateSwarm)
     /// The key's 32 bytes.
     case unlock([UInt8])
-}
-
-package struct NewSwarm: Hashable, Sendable {
-    /// Where managers are to listen, such as `0.0.0.0:2377`.
-    package var listenAddress = ""
-    /// An address or the name of an interface, perhaps with a port; empty if the daemon chooses.
-    package var advertiseAddress = ""
-    /// An address or the name of an interface for the containers' traffic; empty for the other one.
-    package var dataPathAddress = ""
-    package var vxlanPort: UInt32 = 4789
-    /// Whether this manager continues an existing swarm alone.
-    package var continuesAlone = false
-    package var spec = ClusterSpec()
-    package var availability = NodeSpec.Availability.active
-    /// Empty if the daemon chooses.
-    package var addressPools: [CIDR] = []
-    package var subnetBits = 24
-
-    package init() {}
-}
-
-package struct JoinSwarm: Hashable, Sendable {
-    package var listenAddress = ""
-    package var advertiseAddress = ""
-    package var dataPathAddress = ""
-    /// Managers of the swarm.
-    package var remoteAddresses: [String] = []
-    package var token = ""
-    package var availability = NodeSpec.Availability.active
-
-    package init() {}
 }
 
 /// A new spec together with new tokens or keys.

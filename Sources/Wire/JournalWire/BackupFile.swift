@@ -23,6 +23,8 @@ package enum BackupFile {
         case end(UInt64)
         /// The journal's own keys, if files beside it depend on them.
         case keys([KeyFile.Key])
+        /// The identity of the swarm's manager that has made the backup, as in its `member.json`.
+        case member([UInt8])
 
         fileprivate var kind: UInt8 {
             switch self {
@@ -33,6 +35,7 @@ package enum BackupFile {
             case .entry: 5
             case .end: 6
             case .keys: 7
+            case .member: 8
             }
         }
     }
@@ -111,7 +114,7 @@ package struct BackupWriter: Sendable {
         case .mark(let mark):
             for number in [mark.index, mark.term, mark.id, mark.bytes] { out.put(number) }
             out += mark.membership
-        case .piece(let bytes): out = bytes
+        case .piece(let bytes), .member(let bytes): out = bytes
         case .entry(let entry):
             out.put(entry.term)
             out.put(entry.index)
@@ -202,6 +205,7 @@ package struct BackupReader: Sendable {
             )
         case (6, 8): return .end(number(0))
         case (7, _): return (try? KeyFile.keys(span.extracting(payload))).map { .keys($0) }
+        case (8, _): return .member(span.copy(payload))
         default: return nil
         }
     }

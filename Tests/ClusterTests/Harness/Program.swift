@@ -6,8 +6,6 @@ import MemberService
 enum Service {
     /// Members of a key-value store.
     static let path = program("KeyValueService", givenBy: "WAGGLE_KEY_VALUE_BIN")
-    /// Managers of a swarm.
-    static let manager = program("ClusterService", givenBy: "WAGGLE_CLUSTER_BIN")
 
     /// The program named by the variable, or the one built beside this test program.
     private static func program(_ name: String, givenBy variable: String) -> String {

@@ -11,12 +11,13 @@ enum Rooms {
         "Gossip": [],
         "Names": ["Gossip"],
         "Overlay": [],
+        "Node": ["Names", "Overlay", "Raft", "SwarmCore"],
         // Wire
         "DNSWire": [],
         "GossipWire": ["Gossip"],
         "RaftWire": ["Raft"],
         "ClusterWire": ["Raft", "SwarmCore"],
-        "DockerWire": ["JSONWire", "SwarmCore"],
+        "DockerWire": ["JSONWire", "Node", "SwarmCore"],
         "JSONWire": [],
         "JournalWire": [],
         // System
@@ -30,11 +31,17 @@ enum Rooms {
         "NameServer": ["LinuxSystem", "DNSWire", "Names"],
         "GossipNode": ["LinuxSystem", "GossipWire", "Gossip", "OpenSSL"],
         "RaftNode": ["Journal", "JournalWire", "LinuxSystem", "OpenSSL", "Raft", "RaftWire"],
-        "Manager": ["ClusterWire", "JSONWire", "LinuxSystem", "OpenSSL", "Raft", "SwarmCore"],
+        "Manager": [
+            "ClusterWire", "HTTPClient", "JSONWire", "LinuxSystem", "OpenSSL", "Raft", "SwarmCore",
+        ],
         "ClusterPort": ["ClusterWire", "LinuxSystem", "OpenSSL", "Raft", "SwarmCore"],
         "Agent": ["HTTPClient", "JSONWire", "LinuxSystem", "SwarmCore"],
         "DataPlane": ["LinuxSystem", "Overlay"],
-        "HTTPAPI": ["DockerWire", "JSONWire", "Names", "SwarmCore"],
+        "HTTPAPI": ["DockerWire", "HTTPClient", "JSONWire", "Names", "SwarmCore"],
+        "NodeStore": [
+            "ClusterWire", "DockerWire", "Journal", "JournalWire", "JSONWire", "LinuxSystem",
+            "Node", "OpenSSL", "Raft", "SwarmCore",
+        ],
     ]
 
     /// Pure data structures, permitted in every room.
@@ -58,7 +65,7 @@ enum Rooms {
         "ClusterWire": ["SwiftProtobuf"],
         "DockerWire": ["FoundationEssentials"],
         "HTTPAPI": ["NIOCore", "NIOHTTP1", "NIOPosix"],
-        "HTTPClient": ["NIOCore", "NIOHTTP1", "NIOPosix"],
+        "HTTPClient": ["NIOCore", "NIOEmbedded", "NIOHTTP1", "NIOPosix"],
         "Manager": [
             "GRPCCore", "GRPCNIOTransportHTTP2", "GRPCProtobuf", "NIOCore", "NIOPosix",
         ],

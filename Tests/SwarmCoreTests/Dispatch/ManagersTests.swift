@@ -97,7 +97,7 @@ struct ManagersTests {
             rules: RulesVersion(0)
         )
         let answer = try reception.say(.enlist(offer), on: link)
-        #expect(answer.first?.refusal?.reason.contains("update the node") == true)
+        #expect(answer.first?.refusal?.reason.contains("too old for the swarm") == true)
     }
 
     // MARK: Messages about the log

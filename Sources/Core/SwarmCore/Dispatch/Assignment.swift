@@ -44,8 +44,16 @@ package struct Assignment: Sendable {
 
     /// Takes up what the node itself has reported, which managers do not send back.
     package mutating func note(_ reports: [TaskStatusReport]) {
-        for report in reports { tasks[report.task]?.status = report.status }
-        files.keep(for: tasks)
+        var hasStarted = false
+        for report in reports {
+            // A stored status may be older than the stored task.
+            guard let old = tasks[report.task]?.observed, old <= report.status.state else {
+                continue
+            }
+            if old < .starting, report.status.state >= .starting { hasStarted = true }
+            tasks[report.task]?.status = report.status
+        }
+        if hasStarted { files.keep(for: tasks) }
     }
 
     /// Applies what a manager has sent.

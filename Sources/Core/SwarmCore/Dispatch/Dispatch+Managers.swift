@@ -22,8 +22,9 @@ extension Dispatch {
             return refuse(id, .invalid, reason + " node with --advertise-addr")
         }
         guard offer.rules >= state.rulesVersion else {
-            let reason = "the swarm goes by newer rules than this node's version knows; update the"
-            return refuse(id, .invalid, reason + " node to the managers' version")
+            let reason =
+                "this node's version is too old for the swarm; update it to the managers' version"
+            return refuse(id, .invalid, reason)
         }
         let place = RaftID(max(1, idGenerator.number()))
         let status = ManagerStatus(raftID: place, address: "\(endpoint)", rules: offer.rules)

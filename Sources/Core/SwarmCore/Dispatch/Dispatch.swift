@@ -30,6 +30,8 @@ package struct Dispatch: ~Copyable, Engine {
     private var nextLook = Moment.distantFuture
     private var outputs = Deque<Output>()
 
+    /// Begins without sessions.
+    ///
     /// `log`: the identity of this manager's log; nil if no other manager will join it. `seed`: a
     /// random number for new ids.
     package init(log: ClusterIdentity?, seed: UInt64) {
@@ -274,7 +276,7 @@ package struct Dispatch: ~Copyable, Engine {
     private mutating func look(at now: Moment) {
         for id in links.keys.sorted() {
             guard let link = links[id], link.limit <= now else { continue }
-            let reason = "nothing was heard for too long"
+            let reason = "connection timed out"
             if let node = link.peer?.node, sessions[node] == id {
                 refuse(all: node, .later, reason)
             } else {

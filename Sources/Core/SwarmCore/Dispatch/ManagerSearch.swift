@@ -13,7 +13,7 @@ struct ManagerSearch {
     }
 
     /// The best first.
-    private var managers: [String]
+    private(set) var managers: [String]
     /// Attempts in a row that reached no manager, and connections in a row without a session.
     private var unreached = 0
     private var refused = 0
@@ -54,6 +54,12 @@ struct ManagerSearch {
         hops = 0
         silent = [:]
         managers = managers.prefix(1) + others.filter { $0 != best }
+    }
+
+    /// Makes a manager the best one, as the operator says.
+    mutating func prefer(_ manager: String) {
+        refused = 0
+        managers = [manager] + managers.filter { $0 != manager }
     }
 
     /// Makes the manager that leads the best one, as the current one says.

@@ -24,6 +24,8 @@ extension NodeSession {
         case requested([UInt8])
         /// Ask the leader for the log of a task, which another manager than the leader wants.
         case wantLog(LogID, TaskID, LogQuery)
+        /// Try this manager next, unless there is a session.
+        case prefer(String)
         /// The node leaves the swarm.
         case leave
     }

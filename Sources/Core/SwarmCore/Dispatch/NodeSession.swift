@@ -65,6 +65,13 @@ package struct NodeSession: ~Copyable, Engine {
         put(.isolated(true))
     }
 
+    /// The managers that the node knows, the one to ask next first.
+    package var managers: [String] { search.managers }
+    package var isOpen: Bool { phase == .open }
+
+    /// Whether the node's certificate has expired.
+    package func hasExpired(at now: Moment) -> Bool { renewal.expiry <= now }
+
     // MARK: Engine
 
     package mutating func handle(_ input: consuming Input, at now: Moment) {
@@ -103,6 +110,11 @@ package struct NodeSession: ~Copyable, Engine {
         case .wantLog(let id, let task, let query):
             logs.append(.wantLog(id, task, query))
             askForLogs()
+        case .prefer(let manager):
+            if phase == .open { return }
+            if phase != .away { put(.close) }
+            search.prefer(manager)
+            leave(until: now)
         case .leave:
             if case .open = phase { put(.send(.leave)) }
             end()

@@ -8,6 +8,14 @@ package struct TaskReport: Hashable, Sendable {
     package let status: TaskStatus
     /// When the status changed.
     package let since: Moment
+
+    /// The report with the time of its change; `calendar`: the time at `now`.
+    package func stamped(_ calendar: Timestamp, at now: Moment) -> TaskStatusReport {
+        var status = status
+        let age = now.nanoseconds - min(since.nanoseconds, now.nanoseconds)
+        status.time = Timestamp(nanoseconds: calendar.nanoseconds - Int64(clamping: age))
+        return TaskStatusReport(task: task, status: status)
+    }
 }
 
 /// Statuses that managers do not know yet, sent in batches, one at a time.

@@ -65,7 +65,7 @@ struct LocalAPI: Sendable {
         guard var details = found else {
             return .failure(404, "\(RegistryError.noNetwork(name ?? .root))")
         }
-        await swarm.membership?.describe(&details)
+        await swarm.describe(&details)
         return .json(details.json, index: index)
     }
 

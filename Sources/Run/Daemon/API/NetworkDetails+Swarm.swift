@@ -1,14 +1,19 @@
 import Base
 import DataPlane
 import HTTPAPI
+import Node
 import Overlay
 import SwarmCore
 
-extension SwarmMembership {
+extension SwarmService {
     /// Adds what the swarm and the kernel know of a network.
     func describe(_ details: inout NetworkDetails) async {
-        guard let text = details.id, let id = OverlayID(text) else { return }
-        for (_, service) in session.orders.value.assignment?.services ?? SortedMap() {
+        guard let plane = networks?.plane, let text = details.id, let id = OverlayID(text) else {
+            return
+        }
+        for (_, service) in driver.status.parts?.node.orders.value.assignment?.services
+            ?? SortedMap()
+        {
             let addresses = service.virtualIPs.filter { "\($0.network)" == text }
                 .map { "\($0.address.address)" }
             for place in details.services.indices

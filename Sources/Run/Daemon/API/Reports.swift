@@ -1,4 +1,5 @@
 import Base
+import Configuration
 import Gossip
 import HTTPAPI
 import LinuxSystem

@@ -1,18 +1,6 @@
 import Base
 import Names
-
-/// The backends of virtual addresses, by the ids of the swarm's networks.
-typealias Backends = [String: NetworkBackends]
-
-/// The backends of one network's virtual addresses.
-struct NetworkBackends: Hashable, Sendable {
-    var services: [IPv4Address: [IPv4Address]] = [:]
-    /// Addresses of tasks that are being stopped or whose node is suspected; connections to them
-    /// go on.
-    ///
-    /// An address that is neither here nor a backend any more is that of a task that has ended.
-    var draining: Set<IPv4Address> = []
-}
+import Node
 
 extension NetworkBackends {
     /// The backends of a network, also of services whose last endpoint has gone.
@@ -20,6 +8,7 @@ extension NetworkBackends {
     /// Containers may still know such a service's address, and are refused at once: until the
     /// network has no service without endpoints any more, or an endpoint has the address.
     init(in network: DomainName, of registry: borrowing Registry, after old: NetworkBackends?) {
+        self.init()
         services = registry.backends(in: network)
         draining = registry.drainedAddresses(in: network)
         let gone = (old?.services ?? [:]).keys.filter { [services] in services[$0] == nil }
@@ -35,7 +24,7 @@ extension ControlState {
     ///
     /// `isFresh`: whether no container of this node has any yet. Otherwise they keep theirs until the
     /// tables of other nodes have arrived.
-    mutating func follow(backends board: Board<Backends?>?, isFresh: Bool = true) {
+    mutating func follow(backends board: Watched<Backends?>?, isFresh: Bool = true) {
         gossip.backends = board
         if isFresh { board?.publish([:]) }
         balance(registry.networks.keys)

@@ -5,7 +5,7 @@ import Names
 /// The control thread's part in the gossip cluster.
 extension ControlState {
     /// Begins to announce this node's endpoints, and to take those of other nodes.
-    mutating func begin(_ service: GossipService, _ board: Board<Peers?>) {
+    mutating func begin(_ service: GossipService, _ board: Watched<Peers?>) {
         gossip.plane = .serving
         gossip.service = service
         gossip.problems = service.problems

@@ -37,6 +37,17 @@ extension GossipControl {
         }
     }
 
+    /// Takes a container's addresses back once other nodes no longer need their way to them.
+    nonisolated func removeOwnPeers(
+        _ peers: [(endpoint: String, network: String)],
+        after delay: Duration
+    ) {
+        Task {
+            try await Task.sleep(for: delay)
+            for peer in peers { try await removeOwnPeer(peer.endpoint, on: peer.network) }
+        }
+    }
+
     /// The containers' addresses on other nodes now and after each change, by the ids of this
     /// node's networks.
     ///

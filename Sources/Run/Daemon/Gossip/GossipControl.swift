@@ -1,9 +1,11 @@
 import Base
+import Configuration
 import GossipNode
 import HTTPAPI
 import LinuxSystem
 import Logging
 import Names
+import Node
 import Synchronization
 
 /// The daemon's gossip: that of the configuration, which a swarm replaces while it lasts.
@@ -12,7 +14,7 @@ import Synchronization
 /// each change of keys or managers.
 actor GossipControl {
     nonisolated let loop: ControlLoop
-    nonisolated let board = Board<Peers?>(nil)
+    nonisolated let board = Watched<Peers?>(nil)
     private let logger: Logger
     nonisolated private let running = Mutex<GossipService?>(nil)
     /// The swarm whose gossip runs.

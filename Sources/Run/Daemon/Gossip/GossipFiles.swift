@@ -125,7 +125,7 @@ package struct GossipFiles: Sendable {
     }
 
     func keep(_ keyring: KeyRing) throws(SystemError) {
-        let texts = keyring.keys.map { Data($0.bytes).base64EncodedString() }
+        let texts = keyring.keys.map { Base64.encode($0.bytes) }
         let document: JSONValue = ["keys": .strings(texts)]
         try DurableFile.replace(keysPath, with: document.bytes + [0x0a])
     }
@@ -134,7 +134,7 @@ package struct GossipFiles: Sendable {
 extension SecretKey {
     /// Throws: `KeyRingFault.length`, with 0 for invalid base64.
     init(base64 text: String) throws(KeyRingFault) {
-        try self.init(Data(base64Encoded: text).map { [UInt8]($0) } ?? [])
+        try self.init(Base64.decode(text) ?? [])
     }
 }
 

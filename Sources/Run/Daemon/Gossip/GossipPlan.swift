@@ -1,8 +1,10 @@
 import Base
+import Configuration
 import Gossip
 import GossipNode
 import GossipWire
 import LinuxSystem
+import Node
 
 /// Settings of this node's gossip, derived from its configuration and state directory.
 struct GossipPlan {

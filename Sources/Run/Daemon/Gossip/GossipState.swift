@@ -1,4 +1,5 @@
 import HTTPAPI
+import Node
 
 /// The gossip plane, as the control thread knows it.
 struct GossipState {
@@ -13,5 +14,5 @@ struct GossipState {
     var swarm = SwarmTables()
     var returning = ReturningNodes()
     /// Nil outside of a swarm.
-    var backends: Board<Backends?>?
+    var backends: Watched<Backends?>?
 }

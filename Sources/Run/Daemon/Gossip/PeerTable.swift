@@ -19,11 +19,11 @@ struct PeerTable {
     private var complete: Set<NetworkID> = []
     /// Networks that have changed since the last `publish`.
     private var changed: Set<NetworkID> = []
-    private let board: Board<Peers?>
+    private let board: Watched<Peers?>
     /// What the board has; nil before the first tables have arrived.
     private var shown: Peers?
 
-    init(board: Board<Peers?>) {
+    init(board: Watched<Peers?>) {
         self.board = board
     }
 

@@ -1,35 +1,10 @@
 import Base
 import Gossip
 import GossipNode
+import Node
 import SwarmCore
 
-/// The gossip of a swarm, as this node takes part in it.
-struct SwarmGossip: Hashable, Sendable {
-    /// At which all nodes of a swarm gossip.
-    static let port: UInt16 = 7946
-
-    /// Where other nodes reach this one.
-    var address: IPAddress
-    /// Where they send the traffic of containers; nil for the same address.
-    var tunnel: IPAddress?
-    /// Nodes to join through: the managers, and for a manager the other nodes that it knows.
-    var seeds: [IPAddress] = []
-    /// The swarm's keys; those of other subsystems are ignored.
-    var keys: [EncryptionKey] = []
-    /// The ids of the networks by their names, under which this node's sandboxes and endpoints know
-    /// them.
-    var networks: [String: String] = [:]
-    /// Names of networks on which the node has to be even without a container there.
-    ///
-    /// It learns their containers, endpoints and backends; its own containers find no names there.
-    var followed: Set<String> = []
-    /// Tests use another one.
-    var port = Self.port
-
-    init(address: IPAddress) {
-        self.address = address
-    }
-
+extension SwarmGossip {
     /// The seeds without this node.
     var endpoints: [SeedAddress] {
         seeds.filter { $0 != address }.map { .address(SocketEndpoint(address: $0, port: port)) }

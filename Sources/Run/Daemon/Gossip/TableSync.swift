@@ -40,7 +40,7 @@ struct TableSync {
     /// Networks and endpoints whose entries the tables have refused.
     private var refused: Set<String> = []
 
-    init(_ plane: GossipService, board: Board<Peers?>, logger: Logger, at now: Moment) {
+    init(_ plane: GossipService, board: Watched<Peers?>, logger: Logger, at now: Moment) {
         self.plane = plane
         peers = PeerTable(board: board)
         self.logger = logger

@@ -1,3 +1,4 @@
+import Configuration
 import HTTPAPI
 import JSONWire
 import LinuxSystem

@@ -1,8 +1,10 @@
 import Base
+import Configuration
 import DataPlane
 import LinuxSystem
 import Logging
 import Names
+import Node
 import Overlay
 import ServiceLifecycle
 
@@ -15,14 +17,14 @@ import ServiceLifecycle
 struct HandmadeBalance: Service {
     private static let fileBytesMax = 1 << 26
 
-    let settings: Board<Configuration.Overlay>
+    let settings: Watched<Configuration.Overlay>
     let loop: ControlLoop
     let file: String
     let logger: Logger
     private let plane = DataPlane(DataPlaneSettings(isForeign: true))
 
     init(
-        _ settings: Board<Configuration.Overlay>,
+        _ settings: Watched<Configuration.Overlay>,
         loop: ControlLoop,
         stateDirectory: String,
         logger: Logger
@@ -34,7 +36,7 @@ struct HandmadeBalance: Service {
     }
 
     func run() async {
-        let board = Board(HandmadeServices())
+        let board = Watched(HandmadeServices())
         await withDiscardingTaskGroup { group in
             var isRunning = false
             for await setting in settings.values().cancelOnGracefulShutdown() {
@@ -49,7 +51,7 @@ struct HandmadeBalance: Service {
         }
     }
 
-    private func follow(_ board: Board<HandmadeServices>) async {
+    private func follow(_ board: Watched<HandmadeServices>) async {
         var places = storedPlaces()
         await remove(places.subtracting(board.value.places))
         var known = HandmadeServices()
@@ -92,7 +94,7 @@ struct HandmadeBalance: Service {
             tables.containers = containers
             tables.services = services
         }
-        let dead = ServiceControl.dead(from: old.backends(by: ids), to: new.backends(by: ids))
+        let dead = NodePlan.dead(from: old.backends(by: ids), to: new.backends(by: ids))
         if !dead.isEmpty { found += await plane.setServices(services, dead: dead) ?? [] }
         return problems
             + found.map { problem in

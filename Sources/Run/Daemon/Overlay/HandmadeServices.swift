@@ -1,5 +1,6 @@
 import Base
 import Names
+import Node
 
 /// Services on networks that no swarm connects, and the containers that reach them.
 ///
@@ -21,7 +22,7 @@ struct HandmadeServices: Hashable, Sendable {
 
 extension ControlState {
     /// Keeps a board up to date with the services that were added by hand; nil ends that.
-    mutating func follow(handmade board: Board<HandmadeServices>?) {
+    mutating func follow(handmade board: Watched<HandmadeServices>?) {
         handmade = board
         showHandmade(registry.networks.keys)
     }

@@ -1,34 +1,27 @@
 import Logging
+import Node
 import Raft
 import RaftNode
 import SwarmCore
 
 /// Tells the operator what a manager's consensus reports, each piece of news once.
-struct ManagerReports: Sendable {
-    private static let period = Duration.seconds(1)
+struct ManagerReports {
+    private var told: Set<String> = []
 
-    let manager: SwarmManager
-    let logger: Logger
-
-    /// Looks at the status every second, which is soon enough for people.
-    ///
-    /// Works until the consensus ends by itself, or until it is cancelled.
-    func run() async {
-        var told: Set<String> = []
-        while !Task.isCancelled, manager.failure == nil, manager.rightLog == nil {
-            let news = Set(news(manager.raft.status))
-            for text in news.subtracting(told).sorted() { logger.warning("\(text)") }
-            told = news
-            // Only a cancellation ends the sleep early.
-            try? await Task.sleep(for: Self.period)
-        }
+    mutating func tell(of manager: SwarmManager, _ logger: Logger) {
+        let news = Set(manager.news)
+        for text in news.subtracting(told).sorted() { logger.warning("\(text)") }
+        told = news
     }
+}
 
-    private func news(_ status: RaftNodeStatus) -> [String] {
-        (manager.problem.map { [$0] } ?? [])
+extension SwarmManager {
+    fileprivate var news: [String] {
+        let status = raft.status
+        return (problem.map { [$0] } ?? [])
             + (status.isShortOfSpace
                 ? ["no space for more of the managers' log; free some in the state directory"] : [])
-            + status.advice(in: manager.log.consensus)
+            + status.advice(in: log.consensus)
             + status.faults.compactMap { id, fault in
                 // `docker node ls` shows managers that are off.
                 if case .system = fault { return nil }
@@ -43,7 +36,7 @@ struct ManagerReports: Sendable {
     }
 
     private func name(_ id: RaftID) -> String {
-        let node = manager.state.managers.first { $0.manager?.raftID == id }
+        let node = state.managers.first { $0.manager?.raftID == id }
         return node?.hostname ?? "\(id.raw)"
     }
 }

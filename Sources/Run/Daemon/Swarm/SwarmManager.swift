@@ -5,6 +5,8 @@ import DockerWire
 import Journal
 import LinuxSystem
 import Manager
+import Node
+import NodeStore
 import Raft
 import RaftNode
 import SwarmCore
@@ -22,15 +24,24 @@ final class SwarmManager: Sendable {
         var leader: RaftID?
     }
 
+    /// What a manager tells the node; called on its threads.
+    struct Hooks: Sendable {
+        /// Something has changed since the last `look`.
+        let changed: @Sendable () -> Void
+        /// Ask the leader for the log of a task on another node.
+        let wantLog: @Sendable (LogID, TaskID, LogQuery) -> Void
+        /// Tell the operator what is wrong.
+        let complain: @Sendable (String) -> Void
+    }
+
     /// Time for a leader to be there, in milliseconds; another one needs less.
     private static let readMilliseconds: UInt64 = 500
     private static let writeMilliseconds: UInt64 = 2_000
-    private static let pause = Duration.milliseconds(20)
 
-    let board = Board(View())
+    let board = Watched(View())
     let events = EventHistory()
     let port: ManagerPort
-    let log: SwarmFolder.LogIdentity
+    let log: LogIdentity
     let raft: RaftNode<ClusterMachine>
     /// Where other managers reach this one, such as `10.0.0.1:2377`.
     private let address: String
@@ -38,42 +49,31 @@ final class SwarmManager: Sendable {
     private let leadership: Leadership
     private let signer: NodeSigner
     private let identity: Mutex<NodeIdentity>
-    private let proposer = Late<Proposer>()
+    /// The consensus for the port, which opens before it.
+    private let late = Late<RaftNode<ClusterMachine>>()
+    private let isLookedAt = Watched(true)
 
     /// Opens the port and the journal, which blocks the thread while it is read.
     ///
-    /// `log`: the identity of a new log. `isFounder`: whether a new log begins with this manager;
-    /// otherwise other managers send it. `complain`: tells the operator what is wrong.
-    ///
     /// Throws: `RaftNodeError`, `SystemError`, `PortProblem`, and faults of the certificate.
     init(
-        _ member: SwarmFolder.Member,
-        log: SwarmFolder.LogIdentity,
-        isFounder: Bool,
+        _ member: Member,
+        _ start: NodeStep.LogStart,
         in folder: SwarmFolder,
         listen: SocketEndpoint,
-        wantLog: @escaping @Sendable (LogID, TaskID, LogQuery) -> Void,
-        complain: @escaping @Sendable (String) -> Void
+        _ node: Hooks
     ) throws {
+        let log =
+            switch start {
+            case .stored: try folder.logIdentity()
+            case .first(let log), .empty(let log): log
+            }
         let leadership = try Leadership()
-        let signer = NodeSigner(member.identity, complain: complain)
-        let late = Late<RaftNode<ClusterMachine>>()
+        let signer = NodeSigner(member.identity, complain: node.complain)
         let port: ManagerPort
         do {
-            var hooks = Self.hooks(board, leadership, signer, proposer)
-            hooks.wantLog = wantLog
-            hooks.confirm = { end in
-                guard let raft = late.value else { return end(false) }
-                raft.read { end((try? $0.get()) != nil) }
-            }
-            hooks.adopt = { connection, status, node in
-                late.value?.adopt(
-                    connection,
-                    from: status.raftID,
-                    at: SocketEndpoint(status.address),
-                    named: "\(node)"
-                )
-            }
+            var hooks = Self.hooks(board, leadership, signer, late)
+            hooks.wantLog = node.wantLog
             port = try ManagerPort(
                 listen: listen,
                 identity: member.identity.port,
@@ -88,21 +88,25 @@ final class SwarmManager: Sendable {
             cluster: log.consensus,
             listen: nil,
             folder: folder.log,
-            founders: isFounder ? [log.raftID] : [],
+            founders: start == .first(log) ? [log.raftID] : [],
             addresses: [:]
         )
         settings.journal.unlockKey = folder.unlockKey.value
-        settings.admit = { try? leadership.entry(for: $0) }
+        settings.admit = { try? leadership.entry(for: $0, isForwarded: true) }
         do {
             settings.security = try Self.security(member.identity, log, member.address)
-            raft = try RaftNode<ClusterMachine>(settings) { [board, events] machine, standing in
+            raft = try RaftNode<ClusterMachine>(settings) {
+                [board, events, isLookedAt] machine, standing in
                 let (store, isLeading) = (machine.store, standing.leaderTerm != nil)
-                leadership.handle(store, leaderTerm: standing.leaderTerm)
+                leadership.handle(store, leaderTerm: standing.leaderTerm, isAlone: standing.isAlone)
                 port.handle(store, isLeading: isLeading, leader: standing.leader)
                 events.note(store)
                 board.publish(
                     View(state: store.state, isLeading: isLeading, leader: standing.leader)
                 )
+                guard isLookedAt.value else { return }
+                isLookedAt.publish(false)
+                node.changed()
             }
         } catch {
             port.stop()
@@ -113,17 +117,16 @@ final class SwarmManager: Sendable {
         self.leadership = leadership
         self.signer = signer
         address = member.address
-        node = member.identity.node
+        self.node = member.id
         identity = Mutex(member.identity)
         late.set(raft)
-        proposer.set(Proposer(leadership: leadership, raft: raft))
         try leadership.start { [raft] entry, end in raft.propose(entry) { end(ProposalEnd($0)) } }
     }
 
     /// What connections to other managers need.
     private static func security(
         _ identity: NodeIdentity,
-        _ log: SwarmFolder.LogIdentity,
+        _ log: LogIdentity,
         _ address: String
     ) throws -> PeerSecurity {
         let status = ManagerStatus(raftID: log.raftID, address: address)
@@ -135,15 +138,15 @@ final class SwarmManager: Sendable {
 
     /// What the port's sessions need of the manager.
     private static func hooks(
-        _ board: Board<View>,
+        _ board: Watched<View>,
         _ leadership: Leadership,
         _ signer: NodeSigner,
-        _ proposer: Late<Proposer>
+        _ raft: Late<RaftNode<ClusterMachine>>
     ) -> ManagerPort.Hooks {
         ManagerPort.Hooks(
             propose: { commands, end in
-                guard let proposer = proposer.value else { return end(false) }
-                Task { end((try? await proposer.apply(commands)) != nil) }
+                guard let raft = raft.value else { return end(false) }
+                Task { end((try? await apply(commands, leadership, raft)) != nil) }
             },
             sign: { request, node, role, end in
                 guard let cluster = board.value.state.cluster?.value else {
@@ -155,7 +158,15 @@ final class SwarmManager: Sendable {
             received: { leadership.received($0) },
             registered: { leadership.registered($0, from: $1) },
             lost: { leadership.lost($0) },
-            left: { leadership.left($0) }
+            left: { leadership.left($0) },
+            confirm: { end in
+                guard let raft = raft.value else { return end(false) }
+                raft.read { end((try? $0.get()) != nil) }
+            },
+            adopt: { connection, status, node in
+                let endpoint = SocketEndpoint(status.address)
+                raft.value?.adopt(connection, from: status.raftID, at: endpoint, named: "\(node)")
+            }
         )
     }
 
@@ -173,17 +184,25 @@ final class SwarmManager: Sendable {
     }
 
     /// Whether this manager has received the swarm's state, or began with it.
-    var hasState: Bool {
-        state.isComplete(for: node, at: log.raftID, members: raft.status.membership)
+    var hasState: Bool { view.hasState(on: node) }
+
+    private var view: ManagerView {
+        let (applied, status) = (board.value, raft.status)
+        var view = ManagerView(log: log)
+        (view.state, view.isLeading, view.leader) = (
+            applied.state, applied.isLeading, applied.leader
+        )
+        (view.members, view.connected) = (status.membership, status.reachable)
+        view.notReplicating = status.notReplicating
+        (view.isEmpty, view.invitation) = (status.last == .zero, status.invitation)
+        view.failure = status.failure.map { "\($0)" }
+        return view
     }
 
-    /// The log of the other managers, if this one was given the identity of an earlier log.
-    ///
-    /// Its own log is empty then, so it can take that identity and keep its place.
-    var rightLog: SwarmFolder.LogIdentity? {
-        let status = raft.status
-        guard status.last == .zero, let other = status.invitation else { return nil }
-        return SwarmFolder.LogIdentity(raftID: log.raftID, consensus: other)
+    /// The view for the node's engine, which is told of the next change.
+    func look() -> ManagerView {
+        isLookedAt.publish(true)
+        return view
     }
 
     var state: ClusterState { board.value.state }
@@ -198,14 +217,14 @@ final class SwarmManager: Sendable {
 
     /// All managers, as users see them.
     var members: [DockerNode.Manager] {
-        let (view, status) = (board.value, raft.status)
+        let view = view
         return view.state.managers.compactMap { other in
             guard let place = other.manager else { return nil }
             return DockerNode.Manager(
                 id: other.id,
                 address: place.address,
                 isLeader: place.raftID == view.leader,
-                isReachable: status.replicating.contains(place.raftID)
+                isReachable: view.isReachable(place.raftID)
             )
         }
     }
@@ -215,64 +234,75 @@ final class SwarmManager: Sendable {
     /// Waits a little for another leader once the old one does not answer, longer for a request
     /// that needs one.
     func current(isWriting: Bool) async -> ClusterState? {
-        let patience = isWriting ? Self.writeMilliseconds : Self.readMilliseconds
-        var deadline: Moment?
-        while true {
-            if let state = await confirmed() { return state }
-            let now = Clock.now()
-            let end = deadline ?? now.advanced(milliseconds: patience)
-            guard failure == nil, now < end else { return nil }
-            deadline = end
-            // Only a cancellation ends the sleep early.
-            try? await Task.sleep(for: Self.pause)
-        }
+        let timeout = isWriting ? Self.writeMilliseconds : Self.readMilliseconds
+        return await raft.read(withinMilliseconds: timeout)?.store.state
     }
 
     /// The state with everything that was committed before; nil if no leader confirms it.
-    func confirmed() async -> ClusterState? {
-        let read = await withCheckedContinuation { continuation in
-            raft.read { continuation.resume(returning: $0.map(\.store.state)) }
-        }
-        return try? read.get()
-    }
+    func confirmed() async -> ClusterState? { await raft.read(withinMilliseconds: 0)?.store.state }
 
-    // MARK: Work
+    // MARK: Changes
 
-    /// Works until it is cancelled.
-    func run() async {
-        await withDiscardingTaskGroup { group in
-            group.addTask { await ManagerUpkeep(manager: self).run() }
-            group.addTask { await self.register() }
-        }
-    }
-
-    /// Tells the swarm where this manager is, unless it knows.
+    /// Applies commands and returns the result of each.
     ///
-    /// The address may have changed, and a restored backup has another log than the state in it.
-    private func register() async {
-        let status = ManagerStatus(raftID: log.raftID, address: address)
-        for await view in board.values() where view.leader != nil {
-            let commands = view.state.registration(
-                of: node,
-                as: status,
-                in: log.consensus,
-                members: raft.status.membership,
-                isLeading: view.isLeading
-            )
-            if commands.isEmpty { continue }
-            // What fails is missing in the next state, so it is proposed again.
-            _ = try? await apply(commands)
-        }
-    }
-
-    /// Applies commands and returns the result of each, as `Proposer` does.
+    /// Without a leader they wait for one for two seconds. They are applied once, however often
+    /// they have to be proposed, because they carry a request's id.
+    ///
+    /// Throws: `RaftNodeError` if nothing is known of them by then.
     func apply(_ commands: [Command]) async throws -> CommandResults {
-        try await Proposer(leadership: leadership, raft: raft).apply(commands)
+        try await Self.apply(commands, leadership, raft)
     }
 
-    func change(_ step: MembershipChange.Step) async throws {
-        try await withCheckedThrowingContinuation { continuation in
-            raft.change(MembershipChange([step])) { continuation.resume(with: $0) }
+    private static func apply(
+        _ commands: [Command],
+        _ leadership: Leadership,
+        _ raft: RaftNode<ClusterMachine>
+    ) async throws -> CommandResults {
+        let request = RequestID(high: KernelRandom.uint64(), low: KernelRandom.uint64())
+        let bytes = CommandBatch(commands, of: request, at: .zero).wireBytes
+        // Each attempt has the time at which it is proposed.
+        let results = try await raft.propose(withinMilliseconds: writeMilliseconds) {
+            try leadership.entry(for: bytes)
+        }
+        return try CommandResults(wireBytes: results)
+    }
+
+    /// Returns the node's new identity after `renewCertificate`.
+    func perform(_ chore: ManagerUpkeep.Chore) async throws -> NodeIdentity? {
+        guard let cluster = state.cluster?.value else { throw DockerFault.noLeader }
+        switch chore {
+        case .propose(let commands): _ = try await apply(commands)
+        case .change(let step):
+            try await withCheckedThrowingContinuation { continuation in
+                raft.change(MembershipChange([step])) { continuation.resume(with: $0) }
+            }
+        case .transferLeadership(let id): raft.transferLeadership(to: id)
+        case .finishRotation:
+            guard state.isRootRotated else { break }
+            var keys = ClusterKeys(version: cluster.meta.version)
+            keys.rootCA = cluster.rootCA.rotated
+            _ = try await apply([.setKeys(keys)])
+        case .compareClocks:
+            // A leader that answers a read has begun its work.
+            guard await confirmed() != nil else { throw DockerFault.noLeader }
+            _ = try await raft.propose(withinMilliseconds: 0) { Leadership.calendarEntry }
+            _ = try await apply([])
+        case .renewCertificate:
+            return try identity.withLock { $0 }.renewed(by: cluster, at: Clock.unixSeconds())
+        }
+        return nil
+    }
+
+    func configure(_ setting: ManagerUpkeep.Setting) {
+        switch setting {
+        case .reach(let id, let endpoint, let node): raft.reach(id, at: endpoint, named: "\(node)")
+        case .hangUp(let id): raft.hangUp(on: id)
+        case .snapshots(let wanted):
+            raft.takeSnapshots(
+                every: Int(clamping: wanted.snapshotInterval),
+                keeping: wanted.entriesForSlowFollowers,
+                older: Int(UInt32(clamping: wanted.oldSnapshotsKept))
+            )
         }
     }
 
@@ -293,7 +323,7 @@ final class SwarmManager: Sendable {
         raft.stop()
         leadership.stop()
         port.stop()
-        proposer.set(nil)
+        late.set(nil)
         board.close()
         events.count.close()
     }

@@ -4,6 +4,7 @@ import DataPlane
 import DockerWire
 import HTTPAPI
 import Manager
+import Node
 import Overlay
 import RaftNode
 import SwarmCore
@@ -11,12 +12,13 @@ import SwarmCore
 extension SwarmService {
     /// For `/metrics`; nil unless the node is in a swarm.
     func reading() -> SwarmReading? {
-        guard let membership else { return nil }
+        let status = driver.status
+        guard let member = status.phase.activeMember, let parts = status.parts else { return nil }
         var reading = SwarmReading()
-        reading.certificateSeconds = membership.session.identity.value.secondsLeft
-        reading.isEngineUp = membership.agent.map { $0.engine != nil }
-        reading.canRunTasks = membership.agent?.engine != nil && membership.problem == nil
-        reading.firewallRestorations = membership.plane.restorations
+        reading.certificateSeconds = member.identity.secondsLeft
+        reading.isEngineUp = parts.agent.map { $0.engine != nil }
+        reading.canRunTasks = parts.agent?.engine != nil && parts.problem == nil
+        reading.firewallRestorations = networks?.plane.restorations ?? 0
         if let manager {
             let members = manager.members
             reading.manager = SwarmReading.Manager(
@@ -34,7 +36,7 @@ extension SwarmService {
     /// Adds the node's part in a swarm, and its engine, to `waggle status`.
     func describe(in report: inout StatusReport) async {
         let node = await node()
-        report.engine.socket = engineSocket
+        report.engine.socket = settings.engineSocket
         if node.machine.engineVersion != "" { report.engine.version = node.machine.engineVersion }
         if node.machine.engineProblem != "" { report.engine.problem = node.machine.engineProblem }
         if node.taskProblem != "" {
@@ -59,7 +61,7 @@ extension SwarmService {
         report.cluster = .serving
         if node.problem != "" { report.problems.append("swarm: \(node.problem)") }
         report.swarm.role = node.membership == .worker ? "worker" : "manager"
-        for clash in await membership?.plane.clashes() ?? [] { report.problems.append("\(clash)") }
+        for clash in await networks?.plane.clashes() ?? [] { report.problems.append("\(clash)") }
         let state = manager?.state ?? ClusterState()
         func name(_ id: NodeID) -> String { state.node(id)?.hostname ?? "\(id)" }
         report.swarm.leader = node.managers.first { $0.isLeader }.map { name($0.id) }

@@ -1,5 +1,4 @@
 import Agent
-import Base
 import DataPlane
 import DockerWire
 import HTTPAPI
@@ -7,163 +6,51 @@ import JSONWire
 import LinuxSystem
 import Logging
 import Manager
+import Node
 import Overlay
-import RaftNode
 import SwarmCore
+import Synchronization
 
-/// This node's part in a swarm: founds, continues and leaves one.
-actor SwarmService {
-    /// What the service needs of the configuration.
-    struct Settings: Sendable {
-        var folder: SwarmFolder
-        /// Where containers get their secrets and configs from.
-        var runtimeDirectory: String
-        /// The name that `docker node ls` shows.
-        var nodeName: String
-        /// The container engine's socket; nil if this node runs no tasks.
-        var engineSocket: String?
-        var overlay: Board<Configuration.Overlay>
-        /// Where managers listen, unless a command says it.
-        var listen: SocketEndpoint?
-        /// The address that other nodes use; nil to choose one.
-        var advertise: SocketEndpoint?
-        /// Whether to create a swarm at the start, unless the node is in one.
-        var begins: Bool
-        /// Keys of the configuration that a swarm decides about itself.
-        var conflicts: [String]
-    }
-
-    let settings: Settings
-    let loop: ControlLoop
-    let gossip: GossipControl
-    let logger: Logger
-    let machine: DockerNode.Machine
-    let engineLink: EngineLink
-    /// For the node's own manager, whose port needs it.
-    let session = Late<ManagerSession>()
-    private(set) var membership: SwarmMembership?
-    /// Nil unless this node is a manager.
-    var office: Office?
-    private var work: Task<Void, Never>?
-    /// What the node does instead of taking part: it founds, joins, leaves, or cannot begin.
-    var pending: String?
-    /// The manager that this node is once its files are unlocked.
-    var locked: SwarmFolder.Member?
-    /// Why a node with a manager's certificate is no manager yet.
-    var problem: String?
+/// This node's part in a swarm, for the daemon and its routes.
+final class SwarmService: Sendable {
+    let settings: NodeDriver.Settings
+    let host: SwarmHost
+    let driver: NodeDriver
     /// The swarm's root as nodes report theirs; OpenSSL needs longer to read it than a request.
-    private var authority: (cluster: Shared<Cluster>, root: NodeDescription.TLS?)?
+    private let authority = Mutex<(cluster: Shared<Cluster>, root: NodeDescription.TLS?)?>(nil)
 
-    /// A manager and its work.
-    struct Office {
-        let manager: SwarmManager
-        let work: Task<Void, Never>
-    }
-
-    init(_ settings: Settings, loop: ControlLoop, gossip: GossipControl, logger: Logger) {
+    init(_ settings: NodeDriver.Settings, host: SwarmHost) throws {
         self.settings = settings
-        self.loop = loop
-        self.gossip = gossip
-        self.logger = logger
-        machine = MachineFacts.read(name: settings.nodeName)
-        engineLink = EngineLink(socketPath: settings.engineSocket, machine: machine)
+        self.host = host
+        driver = try NodeDriver(settings, host: host, logger: host.around.logger)
     }
 
-    var manager: SwarmManager? { office?.manager }
-    nonisolated var engineSocket: String? { settings.engineSocket }
+    var engineLink: EngineLink { host.around.engine }
+    var manager: SwarmManager? { driver.status.manager }
+    /// Nil unless the node takes part in a swarm.
+    var networks: MemberNetworks? { driver.status.parts == nil ? nil : host.networks }
 
     // MARK: Start and end of the daemon
 
-    /// Continues the swarm that this node is in, if any.
-    ///
-    /// A swarm that cannot be continued does not keep the daemon from answering names; `docker
-    /// info` has the reason.
-    func begin() async {
-        do {
-            if let member = try settings.folder.member()?.atOwnAddress {
-                if member.isLocked {
-                    locked = member
-                    return logger.warning("this manager waits for 'docker swarm unlock'")
-                }
-                try start(member, isNew: false)
-                // So that the first command finds the swarm's state.
-                if settings.folder.hasLog { await wait { manager != nil || problem != nil } }
-                return
+    /// Continues the swarm that this node is in; `createsSwarm`: or creates one.
+    func begin(createsSwarm: Bool) async {
+        do throws(NodeFault) {
+            try await driver.run(.start)
+            if createsSwarm, case .inactive = driver.status.phase {
+                try await driver.run(.create(NewSwarm()))
             }
         } catch {
-            pending = "\(error)"
-            logger.error("this node's swarm is not continued", metadata: ["why": "\(error)"])
-            return
-        }
-        if !settings.begins { return }
-        do {
-            _ = try await found(NewSwarm())
-        } catch {
-            let why = (error as? DockerFault)?.message ?? "\(error)"
-            logger.error("cluster.init: no swarm was created", metadata: ["why": "\(why)"])
+            host.around.logger.error(
+                "cluster.init: no swarm was created",
+                metadata: ["why": "\(error)"]
+            )
         }
     }
 
-    /// Ends this node's part; its containers live on.
+    /// Ends this node's part; its containers keep running.
     func end() async {
-        work?.cancel()
-        await work?.value
-        work = nil
-        await endManager()
-        if let session = membership?.session { await Self.onThread { session.stop() } }
-        session.set(nil)
-        membership = nil
-        problem = nil
-    }
-
-    /// Begins to take part in a swarm.
-    ///
-    /// `manager`: of a swarm that was just created. `isNew`: whether managers do not know yet what
-    /// the node is.
-    func start(
-        _ member: SwarmFolder.Member,
-        as manager: SwarmManager? = nil,
-        isNew: Bool
-    ) throws {
-        let membership = try SwarmMembership(member, surroundings, isNew: isNew)
-        self.membership = membership
-        session.set(membership.session)
-        if let manager { begin(manager) }
-        work = Task {
-            await withDiscardingTaskGroup { group in
-                group.addTask { await membership.run() }
-                group.addTask { await self.follow(membership.session) }
-            }
-        }
-    }
-
-    private var surroundings: SwarmMembership.Surroundings {
-        SwarmMembership.Surroundings(
-            engineSocket: settings.engineSocket,
-            engineLink: engineLink,
-            overlay: settings.overlay,
-            machine: machine,
-            loop: loop,
-            gossip: gossip,
-            folder: settings.folder,
-            runtimeDirectory: settings.runtimeDirectory,
-            logger: logger
-        )
-    }
-
-    /// Runs code that waits for the disk outside of Swift's own threads.
-    static func onThread<Value: Sendable>(
-        _ body: @escaping @Sendable () -> Value
-    ) async -> Value {
-        await withCheckedContinuation { continuation in
-            do throws(SystemError) {
-                _ = try PinnedThread(name: "waggle-swarm") {
-                    continuation.resume(returning: body())
-                }
-            } catch {
-                continuation.resume(returning: body())
-            }
-        }
+        // It is only refused after an earlier one.
+        try? await driver.run(.stop)
     }
 
     // MARK: What this node knows
@@ -172,42 +59,29 @@ actor SwarmService {
     func node() async -> DockerNode {
         var node = DockerNode()
         let engine = await engineLink.look()
-        node.machine = machine
+        node.machine = settings.machine
         node.hiddenLabel = ContainerLabel.network
         node.machine.engineVersion = engine.version
         node.machine.engineProblem = engine.problem
         node.machine.engineHeaders = engine.features
-        guard let membership else {
-            if let pending {
-                node.membership = .pending(pending)
-            } else if let locked {
-                node.membership = .locked
-                node.address = locked.host.map { "\($0)" } ?? locked.address
-            }
-            return node
+        node.containerPorts = await networks?.standalone?.ports ?? [:]
+        let status = driver.status
+        let orders = status.parts?.node.orders.value ?? NodeOrders()
+        if let member = status.phase.activeMember {
+            node.id = member.id
+            node.address = member.host.map { "\($0)" } ?? member.address
+            node.taskProblem = status.parts?.problem ?? ""
+            node.networkWarnings = networks?.plane.warnings.map { "\($0)" } ?? []
         }
-        node.containerPorts = await membership.plainContainers?.ports ?? [:]
-        node.taskProblem = membership.problem ?? ""
-        node.networkWarnings = membership.plane.warnings.map { "\($0)" }
-        let member = membership.member
-        node.id = member.identity.node
-        node.address = membership.address
-        node.authority = authority(of: manager?.state.cluster)
-        let orders = membership.session.orders.value
-        if let manager, manager.failure == nil, !manager.hasState {
-            node.membership = .pending("this manager has not received the swarm's state yet")
-        } else if let manager, manager.failure == nil {
-            node.membership = .manager
-            node.managers = manager.members
-            node.problem = orders.removal ?? manager.problem ?? ""
-        } else if membership.session.identity.value.role == .manager {
-            // What a manager knew when it failed may be wrong by now.
-            let failure = manager?.failure.map { "\($0)" }
-            node.membership = .pending(failure ?? problem ?? "the manager is being prepared")
-        } else {
+        switch status.phase {
+        case .inactive: break
+        case .locked(let member, _):
+            node.membership = .locked
+            node.address = member.host.map { "\($0)" } ?? member.address
+        case .worker:
             node.membership = orders.removal.map { .pending($0) } ?? .worker
             node.managers = (orders.swarm?.managers ?? []).map { other in
-                DockerNode.Manager(
+                .init(
                     id: other.node,
                     address: other.address,
                     isLeader: false,
@@ -215,42 +89,99 @@ actor SwarmService {
                 )
             }
             node.problem = orders.trouble ?? ""
+        case .manager: describe(status, removal: orders.removal, in: &node)
+        case .starting, .stopping, .stopped:
+            node.membership = .pending("the daemon is starting or stopping")
+        case .creating: node.membership = .pending("the swarm is being created")
+        case .joining: node.membership = .pending("the node joins a swarm")
+        case .restoring: node.membership = .pending("the swarm is being restored")
+        case .recovering: node.membership = .pending("the swarm continues with this manager alone")
+        case .leaving: node.membership = .pending("the node leaves its swarm")
+        case .failed(_, let why): node.membership = .pending(why)
         }
         return node
     }
 
-    private func authority(of cluster: Shared<Cluster>?) -> NodeDescription.TLS? {
-        guard let cluster else { return nil }
-        if let authority, authority.cluster === cluster { return authority.root }
-        let root = try? NodeDescription.TLS(cluster.value.rootCA)
-        authority = (cluster, root)
-        return root
+    private func describe(_ status: NodeDriver.Status, removal: String?, in node: inout DockerNode)
+    {
+        // What a manager knew when it failed may be wrong by now.
+        guard let manager = status.manager, manager.failure == nil else {
+            let failure = status.manager?.failure.map { "\($0)" }
+            node.membership = .pending(
+                removal ?? failure ?? status.problem ?? "the manager is being prepared"
+            )
+            return
+        }
+        guard manager.hasState else {
+            node.membership = .pending(
+                removal
+                    ?? "this manager has not received the swarm's state yet; the leader has to reach it at "
+                    + (status.phase.activeMember?.address ?? "")
+            )
+            return
+        }
+        node.membership = .manager
+        node.managers = manager.members
+        node.problem = removal ?? manager.problem ?? status.problem ?? ""
+        guard let cluster = manager.state.cluster else { return }
+        node.authority = authority.withLock { known in
+            if known?.cluster !== cluster {
+                known = (cluster, try? NodeDescription.TLS(cluster.value.rootCA))
+            }
+            return known?.root
+        }
     }
 
     // MARK: Orders
 
     /// The output of a service's or a task's containers.
     func logs(_ request: LogRequest) -> APIAnswer {
-        guard let membership, let manager else {
+        let status = driver.status
+        guard let manager = status.manager else {
             return .whole(.failure(503, "this node is not a swarm manager"))
         }
-        return SwarmLogs(manager: manager, agent: membership.agent, request: request).answer
+        return SwarmLogs(manager: manager, agent: status.parts?.agent, request: request).answer
     }
 
     func execute(_ order: SwarmOrder) async -> DockerReply {
         do {
             switch order {
-            case .start(let new): return .json(.string("\(try await found(new))"))
-            case .join(let join): try await self.join(join)
-            case .leave: try await leave()
-            case .update(let update): return try await renewKeys(update)
-            case .unlock(let key): try await unlock(with: key)
+            case .start(let new):
+                try await driver.run(new.continuesAlone ? .recover(new) : .create(new))
+                return .json(.string("\(driver.status.phase.activeMember?.id ?? .none)"))
+            case .join(let join): try await driver.run(.join(join))
+            case .leave(let isForced): try await driver.run(.leave(isForced: isForced))
+            case .unlock(let key): try await driver.run(.unlock(key))
+            case .update(let update): try await renewKeys(update)
             }
             return DockerReply()
-        } catch let fault as DockerFault {
-            return .failure(fault)
         } catch {
-            return .failure(DockerFault(500, "\(error)"))
+            return .failure(error as? DockerFault ?? DockerFault(NodeFault(error)))
         }
+    }
+
+    /// Replaces the root certificate, join tokens or the unlock key, together with the swarm's spec.
+    private func renewKeys(_ update: UpdateSwarm) async throws {
+        guard let cluster = driver.state?.cluster?.value else { throw DockerFault.noLeader }
+        var keys = ClusterKeys(version: update.version)
+        keys.spec = update.spec
+        var root = cluster.rootCA
+        if let new = update.newRoot {
+            do throws(RootFault) {
+                try root.beginRotation(to: new.certificate, key: new.key, at: Clock.unixSeconds())
+            } catch { throw DockerFault(400, "\(error)") }
+        }
+        keys.rootCA = root.renewed(
+            worker: update.replacesWorkerToken,
+            manager: update.replacesManagerToken
+        )
+        if !update.spec.locksManagers {
+            keys.unlockKeys = []
+        } else if update.replacesUnlockKey || cluster.unlockKey == nil {
+            keys.unlockKeys = [.unlocking()]
+        }
+        let results = try await driver.apply([.setKeys(keys)])
+        if let refusal = results.refusals.first { throw DockerFault(refusal.rejection) }
+        try await driver.run(.awaitLock(results.version))
     }
 }

@@ -1,89 +1,103 @@
 import Agent
 import Base
 import DataPlane
+import DockerWire
 import Gossip
-import HTTPAPI
 import LinuxSystem
-import Manager
 import Names
+import Node
 import Overlay
 import SwarmCore
+import Synchronization
 
-/// Connects this node's tasks: interfaces by the data plane, a resolver and names by the control
-/// thread, and reports to the managers.
+/// Carries out a `TaskPlan`: interfaces by the data plane, a resolver and names by the control
+/// thread.
 ///
-/// A task's sandbox is named like its container, and its endpoints end with the sandbox. Both are
-/// stored like those of a command, so names are answered while the daemon starts, before the
-/// container engine is asked.
-struct TaskConnections: Sendable {
-    /// The network of tasks that are on none.
-    private static let loneNetwork = "bridge"
-    private static let cgroupBytesMax = 65_536
+/// Sandboxes and endpoints are stored like those of a command, so names are answered while the
+/// daemon starts, before the container engine is asked.
+final class TaskConnections: Sendable {
+    /// Whether the node's networks are prepared; the agent runs before that, to report exits.
+    struct Readiness: Sendable {
+        var isReady = false
+        var isAdopting = false
+        /// Why the last attempt failed.
+        var problem: String?
+    }
 
-    let loop: ControlLoop
-    let backends: Board<Backends?>
+    private static let cgroupBytesMax = 65_536
+    /// A holder's command line has each port that it publishes.
+    private static let commandBytesMax = 1 << 20
+
     let plane: DataPlane
-    let network: NodeNetwork
-    let gossip: GossipControl
-    let session: ManagerSession
     let folders: TaskFolders
-    /// Where other nodes send this node's frames of overlay networks.
-    let tunnel: IPAddress?
-    let overlay: Board<Configuration.Overlay>
+    let readiness = Watched(Readiness())
+    private let node: RunningNode
+    private let loop: ControlLoop
+    private let gossip: GossipControl
+    /// The name of each task's sandbox; nil until those of an earlier run are known.
+    private let sandboxes = Mutex<[TaskID: String]?>(nil)
+
+    init(_ node: RunningNode, _ around: SwarmHost.Surroundings) {
+        self.node = node
+        loop = around.loop
+        gossip = around.gossip
+        // Other daemons on this machine have networks too.
+        plane = DataPlane(DataPlaneSettings(scope: OverlayID("waggle-\("\(node.id)".prefix(8))")))
+        folders = TaskFolders(of: node.id, in: around.runtimeDirectory)
+    }
+
+    private var assignment: Assignment { node.orders.value.assignment ?? Assignment() }
 
     /// What the agent calls for each task.
     var hooks: AgentHooks {
         AgentHooks(
-            isOnHost: { task in assignment.isOnHost(task) },
-            wire: { task, pid in try await wire(task, pid) },
-            serve: { task, pid in try await serve(task, pid) },
-            place: { task, node, more, owners in
-                let files = assignment.files
-                let all = try ContainerFile.all(of: task, on: node, from: files)
+            isOnHost: { [self] task in assignment.isOnHost(task) },
+            wire: { [self] task, pid in try await wire(TaskPlan(task, in: assignment), pid) },
+            serve: { [self] task, pid in
+                try await serve(TaskPlan(task, in: assignment), of: task.id, pid)
+            },
+            place: { [self] task, node, more, owners in
+                let all = try ContainerFile.all(of: task, on: node, from: assignment.files)
                 return try folders.write((all + more).map(owners.onNode), for: task.id)
             },
-            clear: { task in try folders.remove(task) },
-            announce: { task in try await announce(task) },
-            drain: { task in try await drain(task) },
-            unwire: { task in try await unwire(task) },
-            report: { reports in try await session.report(reports) }
+            clear: { [self] task in try folders.remove(task) },
+            announce: { [self] task in try await announce(TaskPlan(task, in: assignment)) },
+            drain: { [self] task in try await drain(task) },
+            unwire: { [self] task in try await unwire(task) }
         )
     }
 
-    private var leftovers: TaskLeftovers {
-        TaskLeftovers(loop: loop, plane: plane, folders: folders)
+    /// Why no task can be connected; nil if one can, or if that is not known yet.
+    var problem: String? {
+        let state = readiness.value
+        let cause = state.isReady ? plane.problem.map { "\($0)" } : state.problem
+        return cause.map { "cannot set up container networking: \($0)" }
     }
-    private var assignment: Assignment { session.orders.value.assignment ?? Assignment() }
+
+    /// Connects the holder of a container outside of services, which has not started.
+    func connect(_ task: SwarmTask, _ standalone: TaskPlan.Standalone, _ pid: Int32) async throws {
+        let plan = TaskPlan(task, in: assignment, standalone: standalone)
+        _ = try await wire(plan, pid)
+        try await serve(plan, of: task.id, pid)
+        try await announce(plan)
+    }
 
     // MARK: Interfaces
 
     /// Returns the ports of this node alone that lead to the task.
-    private func wire(_ task: SwarmTask, _ pid: Int32) async throws -> [PortConfig] {
-        try await network.checkReady()
-        let assignment = assignment
-        if assignment.isOnHost(task) { return [] }
-        var task = task
-        task.status.ports = try await hostPorts(of: task)
-        let (container, networks) = assignment.container(of: task, pid)
-        try await plane.attach(container, to: networks)
-        try await tellOthers(of: "\(container.id)", container.legs)
-        return task.status.ports
-    }
-
-    /// The task's ports in host mode; for those without a number the node chooses one.
-    private func hostPorts(of task: SwarmTask) async throws -> [PortConfig] {
-        var ports: [PortConfig] = []
-        for var port in task.template.value.endpoint.ports where port.mode == .host {
-            if port.published == 0 {
-                // An earlier attempt may have told managers of its choice.
-                let known = task.status.ports.first {
-                    $0.target == port.target && $0.transport == port.transport
-                }
-                port.published =
-                    if let known { known.published } else { try await freePort(for: port) }
-            }
-            ports.append(port)
+    private func wire(_ plan: TaskPlan?, _ pid: Int32) async throws -> [PortConfig] {
+        for await state in readiness.values() where state.isReady || state.problem != nil { break }
+        guard readiness.value.isReady else {
+            throw AgentHooks.NotReady(problem ?? "the node is stopping")
         }
+        guard let plan else { return [] }
+        var ports = plan.hostPorts
+        for place in ports.indices where ports[place].published == 0 {
+            ports[place].published = try await freePort(for: ports[place])
+        }
+        let container = plan.container(pid: pid, ports: ports)
+        try await plane.attach(container, to: plan.networks)
+        try await tellOthers(of: "\(container.id)", container.legs)
         return ports
     }
 
@@ -92,203 +106,149 @@ struct TaskConnections: Sendable {
         UInt32(try await plane.freePort(port.onNode.transport).number)
     }
 
-    /// Removes the task's interfaces.
-    ///
-    /// Its addresses refuse connections for a while, so other nodes keep their way to them.
+    /// Removes the task's resolver, names, interfaces and secrets.
     private func unwire(_ task: TaskID) async throws {
-        await network.waitForAdoption()
-        let id = TaskLeftovers.id(task)
-        let legs = plane.tables.containers.first { $0.id == id }?.legs ?? []
+        // A container that is removed while others are adopted would be added again.
+        for await state in readiness.values() where !state.isAdopting { break }
+        let id = OverlayID(task)
+        let interfaces = plane.tables.containers.first { $0.id == id }?.legs ?? []
         let pause = try await sandboxProcess(of: task)
-        try await leftovers.remove(task)
+        try await change(task) { state, sandbox throws(ControlState.Failure) in
+            // Its endpoints end with it.
+            if let sandbox { try state.commit(.removeSandbox(sandbox)) }
+        }
+        sandboxes.withLock { $0?[task] = nil }
+        _ = await plane.detach(id)
+        try folders.empty(task)
         // It ignores SIGTERM, so that a stopping task keeps its network. An engine that shuts down
         // takes no more requests, and would wait ten seconds for it.
         if let pause { ProcessWatch.kill(pid: pause, running: PauseImage.path) }
-        if legs.isEmpty { return }
-        Task { [gossip] in
-            try await Task.sleep(for: .milliseconds(AttachedContainer.lingerMilliseconds))
-            for leg in legs {
-                try await gossip.removeOwnPeer("\(id).\(leg.network)", on: "\(leg.network)")
-            }
-        }
+        if interfaces.isEmpty { return }
+        // Its addresses refuse connections for a while, so other nodes keep their way to them.
+        gossip.removeOwnPeers(
+            interfaces.map { ("\(id).\($0.network)", "\($0.network)") },
+            after: .milliseconds(AttachedContainer.lingerMilliseconds)
+        )
     }
 
     /// Tells other nodes that the container's addresses are on this node.
-    private func tellOthers(of container: String, _ legs: [ContainerLeg]) async throws {
-        guard let tunnel else { return }
-        for leg in legs {
+    func tellOthers(of container: String, _ interfaces: [ContainerLeg]) async throws {
+        guard let tunnel = node.member?.tunnel else { return }
+        for interface in interfaces {
             let peer = PeerRecord(
-                address: leg.address.address,
-                prefixBits: UInt8(leg.address.prefixBits),
-                hardwareAddress: leg.hardware.bytes,
+                address: interface.address.address,
+                prefixBits: UInt8(interface.address.prefixBits),
+                hardwareAddress: interface.hardware.bytes,
                 tunnelAddress: tunnel
             )
             try await gossip.setOwnPeer(
-                "\(container).\(leg.network)",
-                on: "\(leg.network)",
+                "\(container).\(interface.network)",
+                on: "\(interface.network)",
                 peer
             )
         }
     }
 
-    /// Lets published ports answer on this node, as managers assign it.
-    func joinMesh() async throws -> [OverlayProblem]? {
-        let (mesh, addresses) = (assignment.routingMesh, overlay.value.publish)
-        let tables = plane.tables
-        if mesh == tables.mesh, addresses == tables.publishedAt { return nil }
-        let problems = await plane.setMesh(mesh, publishedAt: addresses)
-        guard let mesh, let tunnel else { return problems }
-        let leg = ContainerLeg(network: mesh.network.id, address: mesh.address)
-        // Containers answer to this address. The key has to differ from those of other nodes.
-        try await tellOthers(of: "mesh.\(tunnel)", [leg])
-        return problems
-    }
-
-    /// Tells the data plane whether a machine that is no router may become one.
-    func limitForwarding() async -> [OverlayProblem]? {
-        let isLimited = overlay.value.limitsForwarding
-        if isLimited == plane.tables.limitsForwarding { return nil }
-        return await plane.change { $0.limitsForwarding = isLimited }
-    }
-
-    /// Tells the data plane of the containers that run, once it has the gateway bridge.
+    /// The process and the host ports of a task that ran before the daemon started.
     ///
-    /// They keep their interfaces; those of all others are removed.
-    func begin() async throws {
-        let orders = session.orders.value
-        _ = await limitForwarding()
-        if case .v4(let address) = tunnel, let port = orders.swarm?.vxlanPort {
-            try await plane.setTunnel(address: address, port: UInt16(clamping: port))
+    /// The numbers of processes are used again, so the process is checked.
+    func process(of task: SwarmTask) async throws -> (pid: Int32, ports: [PortConfig])? {
+        guard task.isAttachment else {
+            guard let container = task.status.container, container.pid > 0, container.id != ""
+            else { return nil }
+            let groups = try? TextFile.read(
+                path: "/proc/\(container.pid)/cgroup",
+                bytesMax: Self.cgroupBytesMax
+            )
+            return groups?.contains(container.id) == true ? (container.pid, task.status.ports) : nil
         }
-        let assignment = assignment
-        var networks: [OverlayNetwork] = []
-        var containers: [AttachedContainer] = []
-        for var task in assignment.allTasks where task.isLive && !assignment.isOnHost(task) {
-            guard let pid = try await process(of: &task) else { continue }
-            let (container, own) = assignment.container(of: task, pid)
-            try await tellOthers(of: "\(container.id)", container.legs)
-            containers.append(container)
-            networks += own.filter { new in !networks.contains { $0.id == new.id } }
-        }
-        _ = try await joinMesh()
-        let (board, isFresh) = (backends, containers.isEmpty)
-        try await loop.perform { $0.follow(backends: board, isFresh: isFresh) }
-        let problems = await plane.replace(networks: networks, containers: containers)
-        if let problem = problems.first(where: { $0.subject == .gateway }) { throw problem }
-    }
-
-    /// Finds a task's process; managers do not know the ports of a container outside of services.
-    private func process(of task: inout SwarmTask) async throws -> Int32? {
-        if task.isAttachment {
-            guard let holder = try await holder(of: task.id) else { return nil }
-            task.status.ports = holder.ports
-            return holder.pid
-        }
-        return task.status.container.flatMap { Self.isThere($0) ? $0.pid : nil }
-    }
-
-    /// Whether the process is still that container's: the numbers of processes are used again.
-    private static func isThere(_ container: ContainerStatus) -> Bool {
-        let path = "/proc/\(container.pid)/cgroup"
-        let groups = try? TextFile.read(path: path, bytesMax: cgroupBytesMax)
-        return container.pid > 0 && container.id != "" && groups?.contains(container.id) == true
+        // Managers do not know the ports of a container outside of services.
+        guard let pid = try await sandboxProcess(of: task.id),
+            let line = try? TextFile.read(
+                path: "/proc/\(pid)/cmdline",
+                bytesMax: Self.commandBytesMax
+            )
+        else { return nil }
+        let words = line.split(separator: "\0").map { String($0) }
+        guard words.first == PauseImage.path else { return nil }
+        return (pid, words.dropFirst().compactMap { PortConfig(argument: $0) })
     }
 
     // MARK: Names
 
-    private func serve(_ task: SwarmTask, _ pid: Int32) async throws {
-        let assignment = assignment
-        if assignment.isOnHost(task) { return }
-        // Published ports have no names.
-        let networks = task.attachments.compactMap { assignment.networks[$0.network] }
-            .filter { !$0.spec.isIngress }
-        let names = networks.compactMap { Self.name(of: $0) }
-        var request = SandboxRequest(
-            name: task.displayName,
-            place: .pid(Int(pid)),
-            networks: names.isEmpty ? [Self.loneNetwork] : names
-        )
-        request.isInternal = !networks.isEmpty && networks.allSatisfy { $0.spec.isInternal }
-        let servers = task.template.value.spec.container?.dns?.nameservers ?? []
-        request.upstreams = servers.compactMap { text in
-            IPAddress(text).map { server in
-                UpstreamChoice(
-                    SocketEndpoint(address: server, port: 53),
-                    fromSandbox: !server.isLoopback
-                )
-            }
-        }
+    private func serve(_ plan: TaskPlan?, of task: TaskID, _ pid: Int32) async throws {
+        guard let plan else { return }
         // The first sandbox announces a network, which has its own id in gossip.
-        for network in networks {
-            if let name = Self.name(of: network) { try await gossip.name([name: "\(network.id)"]) }
-        }
-        let sandbox = request
-        try await loop.change { state throws(ControlState.Failure) in
-            if let old = state.registry.sandboxes[sandbox.name] {
-                if old.place.processID == pid { return }
-                try state.commit(.removeSandbox(sandbox.name))
+        let (networks, request) = (plan.networkIDs, plan.sandbox(pid: pid))
+        if !networks.isEmpty { try await gossip.name(networks) }
+        try await change(task) { [self] state, old throws(ControlState.Failure) in
+            if let old {
+                if state.registry.sandboxes[old]?.place.processID == pid { return }
+                try state.commit(.removeSandbox(old))
             }
-            try state.add(sandbox)
+            try state.add(request)
+            sandboxes.withLock { $0?[task] = request.name }
         }
     }
 
-    /// Adds the task to its service's name, and gives it its own: `web.1` and `web.1.TASK`.
-    private func announce(_ task: SwarmTask) async throws {
-        let assignment = assignment
-        if assignment.isOnHost(task) { return }
-        let service = task.template.value.serviceAnnotations.name
-        let wishes = task.template.value.spec.networks
-        var requests: [EndpointRequest] = []
-        for attachment in task.attachments {
-            guard let network = assignment.networks[attachment.network],
-                let networkName = Self.name(of: network)
-            else { continue }
-            var endpoint = EndpointRequest(network: networkName, name: task.displayName)
-            endpoint.id = "\(task.id).\(network.id)"
-            for address in attachment.addresses {
-                switch address.address {
-                case .v4(let own): endpoint.ip = own
-                case .v6(let own): endpoint.ip6 = own
-                }
-            }
-            if task.slot > 0 { endpoint.taskAliases = ["\(service).\(task.slot)"] }
-            if NameRule.isName(service) {
-                endpoint.service = service
-                endpoint.serviceID = task.service.map { "\($0)" }
-                let virtual = task.service.flatMap { assignment.services[$0] }?.virtualIPs ?? []
-                for own in virtual where own.network == network.id {
-                    if case .v4(let address) = own.address.address { endpoint.vip = address }
-                }
-            }
-            let aliases = wishes.first { $0.target == "\(network.id)" }?.aliases ?? []
-            endpoint.aliases = aliases.filter { NameRule.isName($0) && $0 != service }
-            if let container = task.status.container?.id, NameRule.isContainerID(container) {
-                endpoint.containerID = container
-            }
-            endpoint.tie = .sandbox(task.displayName)
-            requests.append(endpoint)
-        }
-        let endpoints = requests
-        try await loop.change { state throws(ControlState.Failure) in
+    private func announce(_ plan: TaskPlan?) async throws {
+        guard let endpoints = plan?.endpoints, !endpoints.isEmpty else { return }
+        try await change(nil) { state, _ throws(ControlState.Failure) in
             let present = endpoints.compactMap(\.id).filter { state.registry.endpoints[$0] != nil }
             for id in present { try state.commit(.removeEndpoint(id)) }
-            if !endpoints.isEmpty { _ = try state.add(endpoints) }
+            _ = try state.add(endpoints)
         }
     }
 
     /// Takes the task out of answers while others of its service are there.
     private func drain(_ task: TaskID) async throws {
-        try await loop.change { state throws(ControlState.Failure) in
-            for id in state.registry.endpoints.ids where id.hasPrefix("\(task).") {
-                if state.registry.endpoints[id]?.drained == false {
-                    try state.commit(.drainEndpoint(id))
-                }
+        try await change(task) { state, sandbox throws(ControlState.Failure) in
+            guard let sandbox else { return }
+            for endpoint in state.registry.endpoints(ofSandbox: sandbox) where !endpoint.drained {
+                try state.commit(.drainEndpoint(endpoint.id))
             }
         }
     }
 
-    /// The network's name, under which containers find its services; its id if that is no name.
-    static func name(of network: Network) -> String? {
-        [network.name, "\(network.id)"].first { NameRule.isName($0) }
+    /// The pause process in whose namespace a task has its resolver.
+    private func sandboxProcess(of task: TaskID) async throws -> Int32? {
+        try await loop.perform { [self] state in
+            sandbox(of: task, in: state.registry).flatMap {
+                state.registry.sandboxes[$0]?.place.processID
+            }
+        }
+    }
+
+    private func sandbox(of task: TaskID, in registry: borrowing Registry) -> String? {
+        if sandboxes.withLock({ $0 == nil }) {
+            let found = registry.sandboxes.keys.compactMap { name in
+                TaskPlan.task(ofSandbox: name).map { ($0, name) }
+            }
+            sandboxes.withLock { $0 = Dictionary(found) { first, _ in first } }
+        }
+        // A sandbox also ends with its process.
+        guard let name = sandboxes.withLock({ $0?[task] }), registry.sandboxes[name] != nil else {
+            return nil
+        }
+        return name
+    }
+
+    /// Changes the node's names on the control thread; `body` gets the name of the task's sandbox.
+    private func change(
+        _ task: TaskID?,
+        _ body:
+            @escaping @Sendable (inout ControlState, String?) throws(ControlState.Failure) -> Void
+    ) async throws {
+        let failure = try await loop.perform { [self] state -> ControlState.Failure? in
+            var name: String?
+            if let task { name = sandbox(of: task, in: state.registry) }
+            do throws(ControlState.Failure) {
+                try body(&state, name)
+                return nil
+            } catch {
+                return error
+            }
+        }
+        if let failure { throw NodeFault(.failed, failure.message) }
     }
 }

@@ -1,6 +1,6 @@
 package import Base
-package import HTTPAPI
-import Names
+import HTTPAPI
+package import Names
 
 /// The requests to the daemon when a container starts: a pure function of the container's state,
 /// bundle, annotations and addresses and of the networks' subnets.

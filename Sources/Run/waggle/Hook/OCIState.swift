@@ -1,5 +1,6 @@
 import HTTPAPI
 import JSONWire
+import Names
 
 /// The state of a container, which its runtime passes to a hook on stdin.
 ///

@@ -1,6 +1,7 @@
 import FuzzInput
 import HTTPAPI
 import JSONWire
+import Names
 
 /// One request to the local API: the method and target on the first line, then the body.
 @_cdecl("LLVMFuzzerTestOneInput")

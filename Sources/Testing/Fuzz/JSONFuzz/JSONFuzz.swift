@@ -1,7 +1,9 @@
+import Configuration
 import Daemon
 import FuzzInput
 import HTTPAPI
 import JSONWire
+import Names
 
 /// One JSON document, parsed first as any document, then as a daemon's configuration file.
 @_cdecl("LLVMFuzzerTestOneInput")

@@ -1,0 +1,293 @@
+import Base
+import DequeModule
+package import SwarmCore
+
+/// What runs while a node is in a swarm: its session with the leader, its tasks and its networks.
+///
+///     connection <─> NodeSession ─ changes ─> orders ─> Work <─> container engine
+///                         ^                     │  ^      │
+///                         └───── reports ───────│──┴──────┘
+///                                               └─> NetworkUpkeep <─> kernel, gossip
+///
+/// Orders are stored before they are carried out, and statuses before they are reported, so the
+/// node goes on after a restart without a manager. Both wait for the end of the turn, which stores
+/// everything at once. A manager has a session too, perhaps with itself.
+package struct ActiveNode: ~Copyable {
+    package enum Input: Sendable {
+        case session(NodeSession.Input)
+        /// A problem with the node's certificate; nil if it is solved.
+        case trouble(String?)
+        /// The manager has read everything on the connections that were closed.
+        case closed
+        case work(Work.Input)
+        case network(NetworkUpkeep.Input)
+        /// The answer to `look`.
+        case facts(NodeFacts)
+    }
+
+    package enum Output: Sendable {
+        /// For the connection to managers, which ignores what does not concern it.
+        case link(NodeSession.Output)
+        case storeSwarm(Welcome)
+        case storeTasks(Assignment)
+        /// Add the statuses to the stored tasks; the assignment has them already.
+        case storeStatuses([TaskStatusReport], Assignment)
+        /// The orders for the following steps and jobs.
+        case publish(NodeOrders)
+        /// Anything but a report.
+        case work(Work.Output)
+        case network(NetworkUpkeep.Job)
+        case look
+        case log(NodeLog)
+    }
+
+    /// What has changed in this turn.
+    private struct Turn {
+        var hasSwarm = false
+        var hasTasks = false
+        var hasOrders = false
+        var work: [Work.Output] = []
+
+        var isEmpty: Bool { !hasSwarm && !hasTasks && !hasOrders && work.isEmpty }
+    }
+
+    private static let lookMilliseconds: UInt64 = 1_000
+
+    /// Nil for a node that only removes its containers.
+    private let member: Member?
+    private var session: NodeSession
+    /// Nil without a container engine.
+    private var work: Work?
+    private var network: NetworkUpkeep
+    private var orders: NodeOrders
+    private var turn = Turn()
+    /// Why the container engine cannot be used.
+    private(set) var engineProblem: String?
+    /// Whether managers do not know the node's description yet.
+    private let isNew: Bool
+    private var nextLook: Moment
+    private var outputs = Deque<Output>()
+    /// Since when the leader does not list this node among the managers, in an open session.
+    private(set) var unlistedSince: Moment?
+    /// Whether the leader may not have read yet that the node leaves.
+    private(set) var isTelling = false
+
+    init(
+        _ member: Member,
+        _ orders: NodeOrders,
+        runsTasks: Bool,
+        isNew: Bool,
+        seed: UInt64,
+        at now: Moment
+    ) {
+        self.member = member
+        self.orders = orders
+        self.isNew = isNew
+        session = NodeSession(
+            managers: Self.managers(of: member, orders),
+            address: member.host.map { "\($0)" } ?? "",
+            seed: seed,
+            at: now
+        )
+        work = runsTasks ? Work() : nil
+        network = NetworkUpkeep(member, runsTasks: runsTasks)
+        nextLook = now
+        if let tasks = orders.assignment?.allTasks { work?.handle(.assigned(tasks), at: now) }
+        collect(at: now)
+    }
+
+    /// Creates a node without a session, which only removes its containers.
+    init(removing runsTasks: Bool, at now: Moment) {
+        member = nil
+        orders = NodeOrders()
+        isNew = false
+        session = NodeSession(managers: [], address: "", seed: 0, at: now)
+        session.handle(.leave, at: now)
+        work = runsTasks ? Work() : nil
+        network = NetworkUpkeep(nil, runsTasks: false)
+        nextLook = .distantFuture
+    }
+
+    // MARK: For the lifecycle
+
+    /// The managers that the node knows, such as `10.0.0.1:2377`.
+    var managers: [String] { session.managers }
+    var isConnected: Bool { session.isOpen }
+    var trouble: String? { orders.trouble }
+    var hasAssignment: Bool { orders.assignment != nil && !turn.hasTasks }
+    /// Whether it is known if the node can run tasks.
+    var isSettled: Bool { network.isSettled }
+
+    /// Why containers of the swarm may be left; nil if none is.
+    var leftover: String? {
+        switch work {
+        case .some(let work): work.isEmpty ? nil : engineProblem ?? "the container engine is slow"
+        case .none: nil
+        }
+    }
+
+    func hasExpired(at now: Moment) -> Bool { session.hasExpired(at: now) }
+
+    mutating func lookSoon(at now: Moment) { if member != nil { nextLook = now } }
+
+    /// Starts the time again in which the leader has to list this manager.
+    mutating func noteListing(at now: Moment) { if unlistedSince != nil { unlistedSince = now } }
+
+    /// Tells the leader that the node leaves, and ends the session.
+    mutating func sayFarewell(at now: Moment) {
+        isTelling = session.isOpen
+        handle(.session(.leave), at: now)
+    }
+
+    private static func managers(of member: Member, _ orders: NodeOrders) -> [String] {
+        var known = orders.swarm?.managers.map(\.address) ?? []
+        if known.isEmpty { known = member.managers }
+        // After a recovery it may be the only one, and at another address.
+        if member.isManager, !known.contains(member.address) { known.append(member.address) }
+        return known
+    }
+
+    // MARK: Engine
+
+    mutating func handle(_ input: consuming Input, at now: Moment) {
+        switch input {
+        case .session(let input): session.handle(input, at: now)
+        case .trouble(let reason):
+            orders.trouble = reason
+            turn.hasOrders = true
+        case .closed: isTelling = false
+        case .work(let input):
+            if case .connected = input {
+                engineProblem = nil
+                network.noteEngine()
+                lookSoon(at: now)
+            } else if case .disconnected(let problem) = input {
+                engineProblem = problem
+            }
+            work?.handle(input, at: now)
+        case .network(let input):
+            if case .ended(.prepare, _) = input { lookSoon(at: now) }
+            for log in network.handle(input, at: now) { outputs.append(.log(log)) }
+            for (task, text) in network.notes(orders.assignment) {
+                work?.handle(.noted(task, problem: text), at: now)
+            }
+        case .facts(let facts):
+            network.isBlocked = facts.problem != nil
+            if let description = facts.description(isNew: isNew) {
+                session.handle(.described(description), at: now)
+            }
+        }
+        collect(at: now)
+    }
+
+    /// Does what is due, and ends the turn.
+    mutating func wake(at now: Moment, calendar: Timestamp) {
+        if nextLook <= now {
+            nextLook = now.advanced(milliseconds: Self.lookMilliseconds)
+            outputs.append(.look)
+        }
+        session.wakeIfDue(at: now)
+        work?.wakeIfDue(at: now)
+        collect(at: now)
+        commit(at: now, calendar: calendar)
+        for job in network.jobs(orders, at: now) { outputs.append(.network(job)) }
+    }
+
+    var nextWake: Moment {
+        if !turn.isEmpty { return .zero }
+        let next = min(session.nextWake?.moment ?? .distantFuture, nextLook, network.nextWake)
+        switch work {
+        case .some(let work): return min(next, work.nextWake?.moment ?? .distantFuture)
+        case .none: return next
+        }
+    }
+
+    mutating func next() -> Output? { outputs.popFirst() }
+
+    // MARK: A turn
+
+    private mutating func collect(at now: Moment) {
+        while let output = session.next() { take(output, at: now) }
+        while let output = work?.next() { turn.work.append(output) }
+        if !session.isOpen { unlistedSince = nil }
+    }
+
+    private mutating func take(_ output: NodeSession.Output, at now: Moment) {
+        switch output {
+        case .welcome(let welcome):
+            if welcome != orders.swarm { turn.hasSwarm = true }
+            orders.swarm = welcome
+            let isListed = welcome.managers.contains { $0.node == member?.id }
+            unlistedSince = isListed ? nil : unlistedSince ?? now
+        case .assign(let change): assign(change, at: now)
+        case .settled(let number): work?.handle(.reported(number), at: now)
+        case .isolated(let isIsolated):
+            orders.isIsolated = isIsolated
+            turn.hasOrders = true
+            work?.handle(.isolated(isIsolated), at: now)
+        case .removed(let reason):
+            orders.removal =
+                "\(reason); run \"docker swarm leave --force\" here, then it can join again"
+            var nothing = AssignmentChange()
+            nothing.isComplete = true
+            assign(nothing, at: now)
+        case .trouble(let reason):
+            orders.trouble = reason
+            turn.hasOrders = true
+        case .connect, .send, .close, .renew, .renewed, .sendLog: break
+        }
+        outputs.append(.link(output))
+    }
+
+    private mutating func assign(_ change: AssignmentChange, at now: Moment) {
+        var assignment = orders.assignment.take() ?? Assignment()
+        assignment.apply(change)
+        orders.assignment = assignment
+        turn.hasTasks = true
+        work?.handle(
+            change.isComplete
+                ? .assigned(change.tasks) : .changed(change.tasks, deleted: change.removed),
+            at: now
+        )
+    }
+
+    /// Stores what the turn has changed, and only then passes on its steps and reports.
+    private mutating func commit(at now: Moment, calendar: Timestamp) {
+        if turn.isEmpty { return }
+        let done = turn
+        turn = Turn()
+        var report: (number: UInt64, statuses: [TaskStatusReport])?
+        for case .report(let number, let reports) in done.work {
+            let statuses = reports.map { $0.stamped(calendar, at: now) }
+            // After a restart, the containers that run are found by these statuses.
+            orders.assignment?.note(statuses)
+            // An earlier batch of this turn has timed out, and this one repeats it.
+            report = (number, statuses)
+        }
+        if done.hasSwarm, let swarm = orders.swarm { outputs.append(.storeSwarm(swarm)) }
+        if let assignment = orders.assignment {
+            if done.hasTasks {
+                outputs.append(.storeTasks(assignment))
+            } else if let report {
+                outputs.append(.storeStatuses(report.statuses, assignment))
+            }
+        }
+        let hasOrders = done.hasSwarm || done.hasTasks || done.hasOrders
+        if hasOrders || report != nil { outputs.append(.publish(orders)) }
+        if hasOrders { network.noteOrders() }
+        for output in done.work { pass(output) }
+        if let report { session.handle(.report(report.number, report.statuses), at: now) }
+        collect(at: now)
+    }
+
+    private mutating func pass(_ output: Work.Output) {
+        switch output {
+        case .report: break
+        case .begin(let id, let step, var task):
+            // Managers do not send back what the node has reported, such as its container.
+            if let status = work?.status(of: id.task) { task?.status = status }
+            outputs.append(.work(.begin(id, step, task)))
+        case .list, .cancel: outputs.append(.work(output))
+        }
+    }
+}

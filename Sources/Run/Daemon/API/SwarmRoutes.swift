@@ -1,0 +1,98 @@
+import Base
+import DockerWire
+import HTTPAPI
+import JSONWire
+import Node
+import SwarmCore
+
+/// Answers `/waggle/v1/swarm`: backups, and the way back to a restored manager.
+struct SwarmRoutes: Sendable {
+    private static let prefix = WaggleRoute.prefix + ["swarm"]
+
+    let swarm: SwarmService
+    let access: EngineAccess
+
+    /// Whether these routes answer the request; its body is read as a stream then.
+    static func concerns(_ request: APIRequest) -> Bool { request.path.starts(with: prefix) }
+
+    func answer(_ request: APIRequest, _ input: APIInput) async -> APIResponse {
+        func parameter(_ name: String) -> String {
+            request.query.first { $0.name == name }?.value ?? ""
+        }
+        do {
+            try access.check(request.peer)
+            switch (
+                request.path.dropFirst(Self.prefix.count).joined(separator: "/"), request.method
+            ) {
+            case ("backup", "GET"): return try await backup()
+            case ("restore", "POST"):
+                var new = NewSwarm()
+                new.advertiseAddress = parameter("advertise")
+                new.listenAddress = parameter("listen")
+                new.dataPathAddress = parameter("dataPath")
+                return try await restore(input, new)
+            case ("reconnect", "POST"):
+                let manager = parameter("manager")
+                guard SeedAddress(manager, defaultPort: SwarmAddress.standardPort) != nil else {
+                    throw DockerFault(
+                        400,
+                        "invalid manager address \"\(manager)\": expected HOST:PORT"
+                    )
+                }
+                try await swarm.driver.run(.reconnect(manager))
+                return .done
+            case ("backup", _):
+                return RouteError.method(request.method, allowed: ["GET", "HEAD"]).response
+            case ("restore", _), ("reconnect", _):
+                return RouteError.method(request.method, allowed: ["POST"]).response
+            default: return RouteError.notFound(request.path).response
+            }
+        } catch {
+            let fault = error as? DockerFault ?? DockerFault(NodeFault(error))
+            return .failure(fault.status, fault.message)
+        }
+    }
+
+    private func backup() async throws -> APIResponse {
+        let newest = await swarm.manager?.current(isWriting: true)
+        try await swarm.node().checkManager()
+        guard let member = swarm.driver.status.phase.activeMember else {
+            throw DockerFault.noLeader
+        }
+        let (folder, version) = (swarm.settings.folder, newest?.applied ?? .zero)
+        let bytes = try await onThread {
+            try SwarmBackup.bytes(of: member, in: folder, through: version)
+        }
+        var response = APIResponse(
+            status: 200,
+            contentType: "application/octet-stream",
+            body: bytes
+        )
+        if newest == nil {
+            response.headers = [
+                .init("Warning", "the swarm has no leader, so the newest changes may be missing")
+            ]
+        }
+        return response
+    }
+
+    private func restore(_ input: APIInput, _ new: NewSwarm) async throws -> APIResponse {
+        var bytes: [UInt8] = []
+        while let part = try await input.next() {
+            guard bytes.count + part.count <= SwarmBackup.bytesMax else {
+                throw DockerFault(413, "the backup is larger than 1 GiB")
+            }
+            bytes += part
+        }
+        try await swarm.driver.run(.restore(backup: bytes, new))
+        let (member, cluster) = (
+            swarm.driver.status.phase.activeMember, swarm.driver.state?.cluster?.value
+        )
+        return .json([
+            "node": .optional(member.map { "\($0.id)" }),
+            "address": .optional(member?.address),
+            "workerToken": .optional(cluster?.rootCA.workerToken),
+            "locked": .bool(cluster?.unlockKey != nil),
+        ])
+    }
+}

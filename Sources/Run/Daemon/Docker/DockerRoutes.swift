@@ -1,0 +1,163 @@
+import Base
+import DockerWire
+import HTTPAPI
+import HTTPClient
+import JSONWire
+import LinuxSystem
+import Logging
+import Manager
+import Raft
+import RaftNode
+import SwarmCore
+
+/// Answers the `docker` command: `DockerAPI` decides, and this carries it out.
+struct DockerRoutes: Sendable {
+    /// Routes that say nothing of the swarm or the engine, and that every client asks first.
+    private static let open = [["_ping"], ["version"]]
+    /// The first words of routes that need the newest state; `info` has to be quick in any case.
+    private static let current: Set = [
+        "configs", "networks", "nodes", "secrets", "services", "swarm", "tasks",
+    ]
+
+    private let swarm: SwarmService
+    private let access: EngineAccess
+    /// Of every response.
+    private let headers: [DockerReply.Header]
+
+    init(swarm: SwarmService, access: EngineAccess) {
+        self.swarm = swarm
+        self.access = access
+        var node = DockerNode()
+        node.machine = swarm.settings.machine
+        headers = DockerAPI.headers(node)
+    }
+
+    func answer(_ request: APIRequest, _ input: APIInput) async -> APIAnswer {
+        let docker: DockerRequest
+        do throws(DockerFault) {
+            docker = try DockerRequest(request)
+            if !Self.open.contains(docker.path) { try access.check(request.peer) }
+        } catch {
+            return whole(.failure(error))
+        }
+        guard DockerAPI.concernsSwarm(docker.path) else {
+            return await pass(request, docker, input)
+        }
+        let manager = swarm.manager
+        var state = manager?.state ?? ClusterState()
+        var isOutdated = false
+        if let manager, Self.current.contains(docker.path.first ?? "") {
+            let newest = await manager.current(isWriting: docker.method != "GET")
+            state = newest ?? manager.state
+            isOutdated = newest == nil
+        }
+        let node = await swarm.node()
+        var ids = IDGenerator(seed: KernelRandom.uint64())
+        let answer = DockerAPI.answer(
+            docker,
+            state: state,
+            node: node,
+            seed: DockerSeed(id: "\(ids.next(Service.self))", time: .now)
+        )
+        if isOutdated, docker.method != "GET", answer.dependsOnState {
+            return whole(.failure(.noLeader))
+        }
+        switch answer {
+        case .reply(let reply): return whole(reply)
+        case .propose(let commands, let reply):
+            return whole(await propose(commands, to: manager, reply))
+        case .order(let order): return whole(await swarm.execute(order))
+        case .logs(let request): return swarm.logs(request)
+        case .events(let wanted):
+            guard let manager else { return await pass(request, docker, input) }
+            var begin: (@Sendable () async throws -> HTTPCall)?
+            if let engine = try? await swarm.engineLink.proxy(within: .seconds(3)) {
+                begin = { try await engine.begin(request, docker) }
+            }
+            return SwarmEvents(history: manager.events, request: wanted, engine: begin).answer
+        case .engine: return await pass(request, docker, input)
+        case .merge(let merge):
+            async let engine = (try? swarm.engineLink.proxy(within: merge.patience))?
+                .reply(to: request, docker, within: merge.patience)
+            if merge.commands.isEmpty { return whole(merge.reply(await engine, [])) }
+            let engineReply = await engine
+            let reply = await propose(merge.commands, to: manager) { outcomes in
+                merge.reply(engineReply, outcomes)
+            }
+            return whole(reply)
+        }
+    }
+
+    private func propose(
+        _ commands: [Command],
+        to manager: SwarmManager?,
+        _ reply: ([SwarmCore.Outcome]) -> DockerReply
+    ) async -> DockerReply {
+        guard let manager else { return .failure(.noLeader) }
+        do {
+            let results = try await manager.apply(commands)
+            return reply(results.outcomes(count: commands.count))
+        } catch RaftNodeError.refused(.tooLarge(let bytes, let limit)) {
+            return .failure(DockerFault(400, "the spec has \(bytes) bytes; the limit is \(limit)"))
+        } catch {
+            return .failure(.noLeader)
+        }
+    }
+
+    private func whole(_ reply: DockerReply) -> APIAnswer {
+        .whole(APIResponse(reply, common: headers))
+    }
+
+    // MARK: The engine
+
+    private func pass(
+        _ request: APIRequest,
+        _ docker: DockerRequest,
+        _ input: APIInput
+    ) async -> APIAnswer {
+        do throws(DockerFault) {
+            let engine = try await swarm.engineLink.proxy()
+            let older = try OlderEngineRequest(docker, engine: engine.versions.upperBound)
+            if docker.path.first == "containers" {
+                if docker.method == "POST", docker.path == ["containers", "prune"],
+                    let reply = try await engine.prune(docker)
+                {
+                    return whole(reply)
+                }
+                if let containers = swarm.networks?.standalone,
+                    let reply = await containers.answer(request, docker, engine)
+                {
+                    return whole(reply)
+                }
+            }
+            if let older { return whole(await engine.reply(to: older, of: request)) }
+            return await engine.pass(request, docker, input)
+        } catch {
+            return whole(.failure(error))
+        }
+    }
+}
+
+extension DockerAnswer {
+    /// Whether an outdated state could make this answer to a change wrong.
+    fileprivate var dependsOnState: Bool {
+        switch self {
+        case .propose: true
+        case .merge(let merge): !merge.commands.isEmpty
+        // What was not found may be there by now.
+        case .reply(let reply): (400..<500).contains(reply.status)
+        case .order, .logs, .events, .engine: false
+        }
+    }
+}
+
+extension CommandResults {
+    /// An outcome for each command of the entry; what was applied has no changes here.
+    fileprivate func outcomes(count: Int) -> [SwarmCore.Outcome] {
+        var outcomes = [SwarmCore.Outcome](repeating: .applied([]), count: count)
+        for refusal in refusals where refusal.place < count {
+            outcomes[refusal.place] = .rejected(refusal.rejection)
+        }
+        return outcomes
+    }
+}

@@ -1,0 +1,144 @@
+import Agent
+import Base
+import DockerWire
+import HTTPClient
+import LinuxSystem
+import SwarmCore
+
+/// The container engine for requests that do not concern tasks.
+///
+/// A request asks the engine for its version, unless that was done in the last two seconds.
+actor EngineLink {
+    /// What was found when the engine was last asked.
+    struct Finding: Sendable {
+        var version = ""
+        /// Headers of the engine's answer to `/_ping`.
+        var features: [DockerReply.Header] = []
+        /// Why the engine cannot run tasks.
+        var problem = ""
+        /// Whether the engine works but must not run tasks, because it is in a swarm itself.
+        var isInSwarm = false
+    }
+
+    /// The last answer to a question that is asked once at a time.
+    private struct Answer<Value> {
+        var value: Value
+        var validUntil = Moment.zero
+        var isAsking = false
+
+        /// Returns whether the caller has to ask.
+        mutating func beginAsking() -> Bool {
+            if isAsking || Clock.now() < validUntil { return false }
+            isAsking = true
+            return true
+        }
+
+        mutating func settle(_ value: Value) {
+            self = Answer(value: value, validUntil: Clock.now().advanced(milliseconds: 2000))
+        }
+    }
+
+    /// How long `look` waits; `waggle status` has to answer also when the engine hangs.
+    private static let lookTimeout = Duration.seconds(1)
+    private static let slow = "the container engine does not answer in time"
+    static let absent = "engine is null in the configuration"
+
+    private let http: HTTPClient?
+    private let node: AgentNode
+    private var finding = Answer(value: Finding())
+    private var connection = Answer<Result<EngineProxy, EngineProblem>?>(value: nil)
+
+    init(socketPath: String?, machine: DockerNode.Machine) {
+        http = socketPath.map { HTTPClient(socketPath: $0) }
+        node = AgentNode(id: .none, hostname: machine.name, platform: machine.platform)
+    }
+
+    /// What is known of the engine, at most two seconds old if it answers in time.
+    func look() async -> Finding {
+        if finding.beginAsking() {
+            Task {
+                let found = await ask()
+                finding.settle(found)
+            }
+        }
+        await wait(for: Self.lookTimeout) { finding.isAsking }
+        if finding.isAsking, finding.value.problem.isEmpty { finding.value.problem = Self.slow }
+        return finding.value
+    }
+
+    /// The engine for users' requests, also if it cannot run tasks; waits while it starts.
+    ///
+    /// Throws: `DockerFault` with the reason why there is none.
+    func proxy(
+        within limit: Duration = .milliseconds(EngineProxy.startMilliseconds)
+    ) async throws(DockerFault) -> EngineProxy {
+        let problem: String
+        switch await connect(within: limit) {
+        case .success(let proxy): return proxy
+        case .failure(let failure): problem = "\(failure)"
+        case nil: problem = http == nil ? Self.absent : Self.slow
+        }
+        throw DockerFault(503, "no container engine: \(problem)")
+    }
+
+    /// The subnets of the engine's own networks; empty if it does not answer in time.
+    ///
+    /// `waitsForSocket`: whether to wait for an engine that has not opened its socket yet.
+    func subnets(within limit: Duration, waitsForSocket: Bool = false) async -> [CIDR] {
+        let end = ContinuousClock.now + limit
+        while waitsForSocket, ContinuousClock.now < end,
+            (try? await proxy(within: .seconds(1))) == nil
+        {
+            // Nothing announces a new socket file, so this polls until it is cancelled.
+            guard (try? await Task.sleep(for: .milliseconds(250))) != nil else { return [] }
+        }
+        let engine = try? await proxy(within: max(end - .now, .seconds(1)))
+        return await engine?.subnets().compactMap { CIDR($0) } ?? []
+    }
+
+    private func connect(within limit: Duration) async -> Result<EngineProxy, EngineProblem>? {
+        guard let http else { return nil }
+        if connection.beginAsking() {
+            Task {
+                do throws(EngineProblem) {
+                    let proxy = try await EngineProxy(http)
+                    connection.settle(.success(proxy))
+                } catch {
+                    // The next request tries again at once.
+                    connection = Answer(value: .failure(error))
+                }
+            }
+        }
+        await wait(for: limit) { connection.isAsking }
+        return connection.isAsking ? nil : connection.value
+    }
+
+    /// An engine answers within some milliseconds; a task cannot wait for one of two events.
+    private func wait(for limit: Duration, while isWaiting: () -> Bool) async {
+        let deadline = Clock.now().advanced(milliseconds: UInt64(limit / .milliseconds(1)))
+        var pause = Duration.milliseconds(1)
+        while isWaiting(), Clock.now() < deadline {
+            // A cancelled caller takes what is there.
+            guard (try? await Task.sleep(for: pause)) != nil else { return }
+            pause = min(pause * 1.25, .milliseconds(100))
+        }
+    }
+
+    private func ask() async -> Finding {
+        guard let http else { return Finding(problem: Self.absent) }
+        var finding = Finding()
+        do throws(EngineProblem) {
+            let limit = Duration.milliseconds(EngineProxy.startMilliseconds)
+            guard let proxy = try await connect(within: limit)?.get() else {
+                return Finding(problem: Self.slow)
+            }
+            finding.features = proxy.features
+            let engine = try await EngineClient.connect(http, node)
+            finding.version = engine.description.engine?.version ?? ""
+        } catch {
+            finding.problem = "\(error)"
+            if case .inSwarm = error { finding.isInSwarm = true }
+        }
+        return finding
+    }
+}

@@ -1,0 +1,59 @@
+import DockerWire
+import Manager
+import SwarmCore
+import Synchronization
+
+/// The latest changes of the swarm's objects, for `docker events`.
+final class EventHistory: Sendable {
+    /// As many as Docker keeps.
+    private static let countMax = 256
+
+    private struct Content: Sendable {
+        var seen = Version.zero
+        /// The latest changes, with the times at which they were applied.
+        var changes: [(Change, Timestamp)] = []
+        /// All changes so far.
+        var count = 0
+    }
+
+    private let content = Mutex(Content())
+    /// The number of changes so far.
+    let count = Watched(0)
+
+    /// Call it after each applied entry.
+    ///
+    /// Events are made when a client reads them, so that the log does not wait for them.
+    func note(_ store: ClusterStore) {
+        let count: Int? = content.withLock { content in
+            defer { content.seen = store.state.applied }
+            guard case .changes(let changes, _) = store.changes(after: content.seen) else {
+                return nil
+            }
+            let news = changes.filter(\.hasEvent)
+            if news.isEmpty { return nil }
+            let now = Timestamp.now
+            content.changes += news.suffix(Self.countMax).map { ($0, now) }
+            content.changes.removeFirst(max(0, content.changes.count - Self.countMax))
+            content.count += news.count
+            return content.count
+        }
+        if let count { self.count.publish(count) }
+    }
+
+    /// The events after the first `seen`, as far as they are kept, and the number of all.
+    func events(after seen: Int) -> ([SwarmEvent], count: Int) {
+        let (changes, count) = content.withLock {
+            ($0.changes.suffix(max(0, $0.count - seen)), $0.count)
+        }
+        return (changes.compactMap { SwarmEvent($0.0, at: $0.1) }, count)
+    }
+}
+
+extension Change {
+    fileprivate var hasEvent: Bool {
+        switch content {
+        case .cluster, .task: false
+        case .config, .network, .node, .secret, .service: true
+        }
+    }
+}

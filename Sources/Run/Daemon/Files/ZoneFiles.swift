@@ -1,0 +1,99 @@
+import Base
+package import Configuration
+import HTTPAPI
+import LDNS
+import LinuxSystem
+import NameServer
+import Names
+
+/// Reads the master files of `dns.zoneFiles`.
+enum ZoneFiles {
+    /// Seconds, for records without a TTL in a file without a default.
+    private static let defaultTTL: UInt32 = 3600
+
+    private static let warningsMax = 20
+
+    /// The records of all files.
+    ///
+    /// `warnings` gets valid lines that look like mistakes, up to `warningsMax`. Throws:
+    /// `StartupError` for the first fault, with its file and line.
+    static func read(
+        _ files: [Configuration.ZoneFile],
+        warnings: inout [String]
+    ) throws(StartupError) -> StaticZone {
+        var doubts: [String] = []
+        defer { warnings += doubts }
+        var records: [StaticZone.Entry] = []
+        for file in files {
+            let text: [UInt8]
+            do throws(SystemError) {
+                text = try bytes(file.path)
+            } catch {
+                throw StartupError(
+                    "dns.zoneFiles: \(error); give files that can be read",
+                    isConfiguration: true
+                )
+            }
+            do throws(ZoneTextError) {
+                let parsed = try ZoneText.records(
+                    in: text,
+                    origin: file.zone,
+                    zone: file.zone,
+                    defaultTTL: defaultTTL,
+                    file: file.path,
+                    readFile: bytes
+                ) { doubt in
+                    if doubts.count < warningsMax { doubts.append("dns.zoneFiles: \(doubt)") }
+                }
+                // An empty file is probably a failed export and would remove all names of the
+                // zone.
+                if let zone = file.zone, parsed.isEmpty {
+                    throw ZoneTextError(file: file.path, line: 1, reason: .empty(zone: zone))
+                }
+                records += parsed.map { record in
+                    StaticZone.Entry(
+                        owner: record.owner,
+                        type: record.type,
+                        ttl: record.ttl,
+                        data: data(record)
+                    )
+                }
+            } catch {
+                throw StartupError("dns.zoneFiles: \(error)", isConfiguration: true)
+            }
+        }
+        return StaticZone(records)
+    }
+
+    private static func bytes(_ path: String) throws(SystemError) -> [UInt8] {
+        try TextFile.bytes(path: path, bytesMax: ZoneText.fileBytesMax)
+    }
+
+    /// Converts record data to the form that the name server can follow or print.
+    private static func data(_ record: ZoneRecord) -> RecordData {
+        let data = record.data
+        switch record.type {
+        case .a where data.count == 4: return .a(IPv4Address(data[0], data[1], data[2], data[3]))
+        case .aaaa: return IPv6Address(bytes: data).map { .aaaa($0) } ?? .wire(data)
+        case .cname, .dname, .ns, .ptr:
+            return (try? DomainName(wire: data.dropLast())).map { .name($0) } ?? .wire(data)
+        default: return .wire(data)
+        }
+    }
+}
+
+extension Configuration {
+    /// Validates the zone files, sandboxes and endpoints as a start would, without starting
+    /// anything.
+    ///
+    /// Returns warnings about likely mistakes. Throws: `StartupError` for the first fault.
+    package func check() throws -> [String] {
+        var warnings = warnings
+        _ = try ZoneFiles.read(dns.zoneFiles, warnings: &warnings)
+        _ = try FilePlan(
+            self,
+            registry: Registry(policy: NamePolicy(), seed: 0, compiler: .images)
+        )
+        return warnings
+    }
+}

@@ -1,0 +1,229 @@
+import Agent
+import Base
+import Configuration
+import DataPlane
+import Gossip
+import Logging
+import Node
+import NodeStore
+import Overlay
+import SwarmCore
+import Synchronization
+
+/// Carries out the jobs of `NetworkUpkeep` with the data plane and gossip, and passes on their news.
+final class MemberNetworks: NodeNetworks {
+    /// How long a new gateway bridge waits for an engine that starts with the machine.
+    private static let engineTimeout = Duration.seconds(60)
+
+    let tasks: TaskConnections
+    private let node: RunningNode
+    private let around: SwarmHost.Surroundings
+    private let backends = Watched<Backends?>(nil)
+    private let containers = Late<StandaloneContainers>()
+    /// The data plane's restorations that were logged.
+    private let restorations = Atomic(0)
+
+    init(_ node: RunningNode, _ around: SwarmHost.Surroundings) {
+        self.node = node
+        self.around = around
+        tasks = TaskConnections(node, around)
+    }
+
+    var plane: DataPlane { tasks.plane }
+    var hooks: AgentHooks { tasks.hooks }
+    var problem: String? { tasks.problem }
+    /// Nil without a container engine.
+    var standalone: StandaloneContainers? { containers.value }
+    private var logger: Logger { around.logger }
+
+    func release() async { await standalone?.leaveSwarm() }
+
+    // MARK: News
+
+    func run(with agent: Agent) async {
+        if node.member == nil { return }
+        let standalone = StandaloneContainers(
+            agent: agent,
+            connections: tasks,
+            node: node,
+            logger: logger
+        )
+        containers.set(standalone)
+        let post: @Sendable (NetworkUpkeep.Input) -> Void = { [node] in node.post(.network($0)) }
+        await withDiscardingTaskGroup { [self] group in
+            group.addTask { await standalone.run() }
+            for await state in tasks.readiness.values() where state.isReady { break }
+            group.addTask {
+                for await new in self.backends.values() { new.map { post(.backends($0)) } }
+            }
+            group.addTask { for await _ in self.around.overlay.values() { post(.reloaded) } }
+            group.addTask {
+                for await case let peers? in self.around.gossip.peers() {
+                    post(.problems(await self.take(peers)))
+                }
+            }
+            do throws(OverlayProblem) {
+                let changes = try plane.hostChanges()
+                // First what has changed before the watch began.
+                post(.hostChanged)
+                for await _ in changes { post(.hostChanged) }
+            } catch {
+                logger.warning(
+                    "changes of the firewall are noticed only once a minute",
+                    metadata: ["why": "\(error)"]
+                )
+            }
+        }
+    }
+
+    /// Tells the data plane where the containers of other nodes are.
+    private func take(_ peers: Peers) async -> [OverlayProblem] {
+        var others: [OverlayID: [OverlayPeer]] = [:]
+        for (network, records) in peers {
+            if let id = OverlayID(network) { others[id] = records.compactMap { OverlayPeer($0) } }
+        }
+        return await plane.setPeers(others)
+    }
+
+    // MARK: Jobs
+
+    func perform(_ job: NetworkUpkeep.Job) async throws -> [OverlayProblem]? {
+        defer { logRestorations() }
+        switch job {
+        case .gossip(let wanted): try await around.gossip.enter(wanted)
+        case .isolate(let isIsolated): try await around.gossip.isolate(isIsolated)
+        case .leaveGossip: await around.gossip.leave()
+        case .prepare: try await prepare()
+        case .update(let plan): return try await update(plan)
+        case .repair(let isWhole): return await plane.repair(isWhole ? .all : .host)
+        }
+        return nil
+    }
+
+    private func logRestorations() {
+        let count = plane.restorations
+        guard restorations.exchange(count, ordering: .relaxed) < count else { return }
+        logger.warning("restored the firewall rules that another program had removed or changed")
+    }
+
+    private func update(_ plan: NodePlan) async throws -> [OverlayProblem]? {
+        var found: [OverlayProblem]?
+        // First what must not wait: a task that leaves is stopped soon.
+        if let new = plan.balance {
+            found = await plane.setServices(new.services, ports: new.ports, dead: new.dead)
+        }
+        found = await limitForwarding() ?? found
+        found = try await join(plan.mesh) ?? found
+        let isNew = plane.tables.containers.contains { container in
+            plan.taskPorts[container.id].map { $0 != container.meshPorts } ?? false
+        }
+        guard isNew else { return found }
+        return await plane.change { tables in
+            for place in tables.containers.indices {
+                let id = tables.containers[place].id
+                if let ports = plan.taskPorts[id] { tables.containers[place].meshPorts = ports }
+            }
+        }
+    }
+
+    /// Lets published ports answer on this node.
+    private func join(_ mesh: RoutingMesh?) async throws -> [OverlayProblem]? {
+        let (addresses, tables) = (around.overlay.value.publish, plane.tables)
+        if mesh == tables.mesh, addresses == tables.publishedAt { return nil }
+        let problems = await plane.setMesh(mesh, publishedAt: addresses)
+        guard let mesh, let tunnel = node.member?.tunnel else { return problems }
+        // Containers answer to this address. The key has to differ from those of other nodes.
+        let interface = ContainerLeg(network: mesh.network.id, address: mesh.address)
+        try await tasks.tellOthers(of: "mesh.\(tunnel)", [interface])
+        return problems
+    }
+
+    /// Tells the data plane whether a machine that is no router may become one.
+    private func limitForwarding() async -> [OverlayProblem]? {
+        let isLimited = around.overlay.value.limitsForwarding
+        if isLimited == plane.tables.limitsForwarding { return nil }
+        return await plane.change { $0.limitsForwarding = isLimited }
+    }
+
+    // MARK: After each start
+
+    private func prepare() async throws {
+        let orders = node.orders.value
+        do {
+            try tasks.folders.removeAll(but: orders.assignment?.allTasks ?? [])
+        } catch {
+            logger.warning("secrets of earlier tasks are left", metadata: ["why": "\(error)"])
+        }
+        do {
+            try await makeGateway(besides: orders.swarm?.addressPools ?? [])
+            tasks.readiness.change { $0.isAdopting = true }
+            try await adopt(node.orders.value)
+            tasks.readiness.publish(.init(isReady: true))
+        } catch {
+            tasks.readiness.publish(.init(problem: "\(error)"))
+            throw error
+        }
+    }
+
+    /// After a restart of the machine, the engine's bridges may not have their routes yet.
+    private func makeGateway(besides pools: [CIDR]) async throws {
+        let former = around.folder.gatewaySubnet
+        var taken = pools
+        if try await !plane.hasGateway() {
+            // Without a stored subnet, it is worth waiting for an engine that has no socket yet.
+            taken += await around.engine.subnets(
+                within: Self.engineTimeout,
+                waitsForSocket: former == nil
+            )
+            try Task.checkCancellation()
+        }
+        let subnet = try await plane.makeGateway(besides: taken, former: former).address.subnet
+        if subnet == former { return }
+        if let former {
+            logger.warning("the gateway bridge moved from \(former), which is in use, to \(subnet)")
+        }
+        do {
+            try around.folder.write(gatewaySubnet: subnet)
+        } catch {
+            logger.warning(
+                "cannot store the gateway bridge's subnet",
+                metadata: ["why": "\(error)"]
+            )
+        }
+    }
+
+    /// Tells the data plane of the containers that run; the interfaces of all others are removed.
+    private func adopt(_ orders: NodeOrders) async throws {
+        _ = await limitForwarding()
+        if case .v4(let address) = node.member?.tunnel, let port = orders.swarm?.vxlanPort {
+            try await plane.setTunnel(address: address, port: UInt16(clamping: port))
+        }
+        let assignment = orders.assignment ?? Assignment()
+        var networks: [OverlayNetwork] = []
+        var containers: [AttachedContainer] = []
+        for task in assignment.allTasks where task.isLive {
+            guard let plan = TaskPlan(task, in: assignment),
+                let (pid, ports) = try await tasks.process(of: task)
+            else { continue }
+            let container = plan.container(pid: pid, ports: ports)
+            try await tasks.tellOthers(of: "\(container.id)", container.legs)
+            containers.append(container)
+            networks += plan.networks.filter { new in !networks.contains { $0.id == new.id } }
+        }
+        _ = try await join(assignment.routingMesh)
+        let (backends, isFresh) = (backends, containers.isEmpty)
+        try await around.loop.perform { $0.follow(backends: backends, isFresh: isFresh) }
+        let problems = await plane.replace(networks: networks, containers: containers)
+        if let problem = problems.first(where: { $0.subject == .gateway }) { throw problem }
+    }
+}
+
+extension OverlayPeer {
+    /// Returns nil for a record that no container can have.
+    fileprivate init?(_ record: PeerRecord) {
+        guard case .v4(let node) = record.tunnelAddress,
+            let hardware = HardwareAddress(record.hardwareAddress)
+        else { return nil }
+        self.init(address: record.address, hardware: hardware, node: node)
+    }
+}

@@ -1,0 +1,97 @@
+import Agent
+import ClusterPort
+import DockerWire
+import Logging
+import Node
+import SwarmCore
+
+/// The agent and the networks of a running node, and the tasks in which they work.
+final class NodeParts: Sendable {
+    let node: RunningNode
+    /// Nil without a container engine.
+    let agent: Agent?
+    let networks: any NodeNetworks
+    private let machine: DockerNode.Machine
+    private let jobs: AsyncStream<NetworkUpkeep.Job>.Continuation
+    private let work: Task<Void, Never>
+
+    init(
+        _ node: RunningNode,
+        _ settings: NodeDriver.Settings,
+        _ host: any NodeHost,
+        _ logger: Logger
+    ) {
+        let (machine, networks) = (settings.machine, host.networks(of: node))
+        var hooks = networks.hooks
+        hooks.warn = { logger.warning("\($0)") }
+        let own = AgentNode(id: node.id, hostname: machine.name, platform: machine.platform)
+        let agent = settings.engineSocket.map { socket in
+            Agent(socketPath: socket, node: own, hooks: hooks) { node.post(.work($0)) }
+        }
+        let (waiting, jobs) = AsyncStream.makeStream(of: NetworkUpkeep.Job.self)
+        self.node = node
+        self.agent = agent
+        self.networks = networks
+        self.machine = machine
+        self.jobs = jobs
+        work = Task {
+            await withDiscardingTaskGroup { group in
+                if let agent {
+                    group.addTask { await agent.run() }
+                    group.addTask { await networks.run(with: agent) }
+                }
+                for await job in waiting {
+                    group.addTask {
+                        do {
+                            node.post(
+                                .network(.ended(job, .success(try await networks.perform(job))))
+                            )
+                        } catch {
+                            node.post(.network(.ended(job, .failure(NodeFault(error)))))
+                        }
+                    }
+                }
+            }
+        }
+    }
+
+    func begin(_ job: NetworkUpkeep.Job) { jobs.yield(job) }
+
+    /// Ends all tasks; containers keep running.
+    func stop() async {
+        work.cancel()
+        await work.value
+        node.orders.close()
+    }
+
+    /// Why this node cannot run tasks; nil if it can, or if it is meant to run none.
+    var problem: String? { agent.flatMap { $0.status.problem ?? networks.problem } }
+
+    var facts: NodeFacts {
+        var known = NodeDescription()
+        known.hostname = machine.name
+        known.platform = machine.platform
+        var facts = NodeFacts(machine: known)
+        facts.whole = agent == nil ? machine.description : agent?.status.description
+        facts.problem = agent == nil ? EngineLink.absent : problem
+        return facts
+    }
+
+    /// Sends the log of one task to the manager that asked for it.
+    func sendLog(_ id: LogID, of task: TaskID, _ query: LogQuery, by logs: LinkLogs) {
+        guard let agent, let task = node.orders.value.assignment?.tasks[task] else { return }
+        Task {
+            guard let sender = try? await logs.open(id) else { return }
+            do {
+                var log = try await agent.log(of: task, query)
+                while let frame = try await log.next() { try await sender.write(frame) }
+                sender.end("")
+            } catch EngineFault.refused(status: 404, _) {
+                // The container may have been removed meanwhile.
+                sender.end("")
+            } catch {
+                sender.end("\(error)")
+            }
+        }
+    }
+}

@@ -1,0 +1,89 @@
+import Agent
+import Base
+import Configuration
+import DataPlane
+import Logging
+import Node
+import NodeStore
+import Overlay
+import SwarmCore
+import Synchronization
+
+/// This machine as the host of a node: its kernel, its gossip and its names.
+final class SwarmHost: NodeHost {
+    /// What the networks of a node share with the daemon.
+    struct Surroundings: Sendable {
+        let loop: ControlLoop
+        let gossip: GossipControl
+        let engine: EngineLink
+        let overlay: Watched<Configuration.Overlay>
+        let folder: SwarmFolder
+        /// Where containers get their secrets and configs from.
+        let runtimeDirectory: String
+        let logger: Logger
+    }
+
+    let around: Surroundings
+    /// Keys of the configuration that a swarm decides about itself.
+    private let conflicts: [String]
+    private let runsTasks: Bool
+    /// Those of the node that started last.
+    private let newest = Mutex<MemberNetworks?>(nil)
+
+    init(_ around: Surroundings, conflicts: [String], runsTasks: Bool) {
+        self.around = around
+        self.conflicts = conflicts
+        self.runsTasks = runsTasks
+    }
+
+    var networks: MemberNetworks? { newest.withLock { $0 } }
+
+    func check() async throws {
+        if !conflicts.isEmpty {
+            let keys = conflicts.joined(separator: ", ")
+            throw NodeFault(
+                .conflict,
+                "a swarm decides these itself; remove from the configuration: \(keys)"
+            )
+        }
+        let engine = await around.engine.look()
+        if engine.isInSwarm { throw NodeFault(.conflict, engine.problem) }
+    }
+
+    func chooseSubnets(bits: Int) async throws -> (pools: [CIDR], gateway: CIDR?) {
+        var taken = try await DataPlane().routes() + around.engine.subnets(within: .seconds(1))
+        // The gateway bridge takes a subnet that the networks must not get.
+        let gateway = runsTasks ? AddressPools.gatewaySubnet(besides: taken) : nil
+        if let gateway { taken.append(gateway) }
+        return (AddressPools.pools(besides: taken, subnetBits: bits), gateway)
+    }
+
+    func networks(of node: RunningNode) -> any NodeNetworks {
+        let networks = MemberNetworks(node, around)
+        newest.withLock { $0 = networks }
+        return networks
+    }
+
+    func clear(_ node: NodeID?) async {
+        if let tasks = newest.withLock({ $0.take() })?.tasks {
+            do throws(OverlayProblem) {
+                try await tasks.plane.removeAll()
+            } catch {
+                around.logger.warning(
+                    "networks of the swarm are left",
+                    metadata: ["why": "\(error)"]
+                )
+            }
+            do {
+                try tasks.folders.removeAll()
+            } catch {
+                around.logger.warning(
+                    "secrets of the swarm are left",
+                    metadata: ["why": "\(error)"]
+                )
+            }
+        }
+        // The configured gossip goes on if the node never took part in the swarm's.
+        if node != nil || around.gossip.service == nil { await around.gossip.leave() }
+    }
+}

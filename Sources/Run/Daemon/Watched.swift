@@ -1,0 +1,54 @@
+import Synchronization
+
+/// The newest value of something, for readers on any thread.
+package final class Watched<Value: Sendable>: Sendable {
+    private struct Content: Sendable {
+        var value: Value
+        var nextReader = 0
+        var readers: [Int: AsyncStream<Value>.Continuation] = [:]
+    }
+
+    private let content: Mutex<Content>
+
+    init(_ value: Value) { content = Mutex(Content(value: value)) }
+
+    package var value: Value { content.withLock { $0.value } }
+
+    /// The current value and each later one; a slow reader gets the newest only.
+    func values() -> AsyncStream<Value> {
+        let (stream, continuation) = AsyncStream.makeStream(
+            of: Value.self,
+            bufferingPolicy: .bufferingNewest(1)
+        )
+        let number = content.withLock { content in
+            content.nextReader += 1
+            content.readers[content.nextReader] = continuation
+            continuation.yield(content.value)
+            return content.nextReader
+        }
+        continuation.onTermination = { [weak self] _ in
+            self?.content.withLock { _ = $0.readers.removeValue(forKey: number) }
+        }
+        return stream
+    }
+
+    func publish(_ value: Value) { change { $0 = value } }
+
+    /// Changes the value in one step.
+    func change(_ body: (inout Value) -> Void) {
+        // Yield under the lock, so that readers get the changes in their order.
+        content.withLock { content in
+            body(&content.value)
+            for reader in content.readers.values { reader.yield(content.value) }
+        }
+    }
+
+    /// Ends the streams of all readers.
+    func close() {
+        let readers = content.withLock { content in
+            defer { content.readers = [:] }
+            return Array(content.readers.values)
+        }
+        for reader in readers { reader.finish() }
+    }
+}

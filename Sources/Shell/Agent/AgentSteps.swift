@@ -1,0 +1,93 @@
+import SwarmCore
+import Synchronization
+
+/// The tasks that carry out the outputs of `Work`.
+final class AgentSteps: Sendable {
+    private struct State {
+        /// The engine that answered last.
+        var engine: EngineClient?
+        var steps: [Work.StepID: Task<Void, Never>] = [:]
+        var list: Task<Void, Never>?
+        var health = PodmanHealth()
+        var isFinished = false
+    }
+
+    private static let listRetryMilliseconds = 1_000
+
+    private let node: AgentNode
+    private let hooks: AgentHooks
+    private let post: @Sendable (Work.Input) -> Void
+    private let state = Mutex(State())
+
+    init(_ node: AgentNode, _ hooks: AgentHooks, post: @escaping @Sendable (Work.Input) -> Void) {
+        self.node = node
+        self.hooks = hooks
+        self.post = post
+    }
+
+    /// Sends the following steps to an engine that has just answered.
+    func use(_ engine: EngineClient) {
+        state.withLock { state in
+            state.engine = engine
+            _ = state.health.stop()
+        }
+    }
+
+    /// Ends the health checks of a container that was removed.
+    func forget(_ container: String) { state.withLock { $0.health.forget(container) } }
+
+    func perform(_ output: Work.Output) {
+        let outdated: Task<Void, Never>? = state.withLock { state in
+            guard let engine = state.engine, !state.isFinished else { return nil }
+            switch output {
+            case .list(let number):
+                defer { state.list = Task { await list(number, engine) } }
+                return state.list
+            case .begin(let id, let step, let task):
+                state.steps[id] = Task { await run(id, step, task, engine) }
+                return nil
+            case .cancel(let id): return state.steps.removeValue(forKey: id)
+            case .report: preconditionFailure("the agent sends no reports")
+            }
+        }
+        outdated?.cancel()
+    }
+
+    /// Ends everything that runs, and waits for it.
+    func finish() async {
+        let rest = state.withLock { state in
+            state.isFinished = true
+            return Array(state.steps.values) + state.health.stop() + (state.list.map { [$0] } ?? [])
+        }
+        for task in rest { task.cancel() }
+        for task in rest { await task.value }
+    }
+
+    private func run(
+        _ id: Work.StepID,
+        _ step: Work.Step,
+        _ task: SwarmTask?,
+        _ engine: EngineClient
+    ) async {
+        let end = await StepRunner(engine: engine, node: node, hooks: hooks).execute(
+            step,
+            id.task,
+            task
+        )
+        state.withLock { state in
+            state.steps[id] = nil
+            if !state.isFinished { state.health.follow(end, engine) }
+        }
+        post(.ended(id, end))
+    }
+
+    private func list(_ number: UInt64, _ engine: EngineClient) async {
+        while !Task.isCancelled {
+            if let containers = try? await engine.containers(of: node.id) {
+                return post(.listed(number, containers))
+            }
+            // Only a cancellation ends the sleep early.
+            try? await Task.sleep(for: .milliseconds(Self.listRetryMilliseconds))
+        }
+    }
+}

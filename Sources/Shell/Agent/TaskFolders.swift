@@ -1,0 +1,76 @@
+import FoundationEssentials
+import LinuxSystem
+package import SwarmCore
+
+/// The secrets and configs of this node's containers, in memory.
+///
+/// Each task has a folder, whose files the engine mounts into the task's container. The container
+/// itself would keep them on the disk.
+package struct TaskFolders: Sendable {
+    package let path: String
+
+    /// `runtimeDirectory`: other nodes on this machine may use the same.
+    package init(of node: NodeID, in runtimeDirectory: String) {
+        path = "\(runtimeDirectory)/\(node)"
+    }
+
+    private func folder(_ task: TaskID) -> String { "\(path)/\(task)" }
+
+    /// Writes the files of a container that is not there yet.
+    package func write(_ files: [ContainerFile], for task: TaskID) throws -> [Mount] {
+        if files.isEmpty { return [] }
+        try FileManager.default.createDirectory(
+            atPath: String(path[..<(path.lastIndex(of: "/") ?? path.startIndex)]),
+            withIntermediateDirectories: true
+        )
+        try MemoryFolder.make(path)
+        // An earlier attempt may have left some.
+        try remove(task)
+        try MemoryFolder.make(folder(task))
+        return try files.enumerated().map { place, file in
+            var mount = Mount()
+            mount.kind = .bind
+            mount.source = "\(folder(task))/\(place)"
+            mount.target = file.path
+            mount.isReadOnly = true
+            try MemoryFolder.write(
+                file.bytes,
+                to: mount.source,
+                user: file.user,
+                group: file.group,
+                mode: file.mode
+            )
+            return mount
+        }
+    }
+
+    /// Deletes what the files hold, but not the files: `docker cp` needs those of an ended container.
+    package func empty(_ task: TaskID) throws {
+        for name in names(in: folder(task)) { try MemoryFolder.empty("\(folder(task))/\(name)") }
+    }
+
+    package func remove(_ task: TaskID) throws {
+        if FileManager.default.fileExists(atPath: folder(task)) {
+            try FileManager.default.removeItem(atPath: folder(task))
+        }
+    }
+
+    /// Removes the folders of tasks that managers have deleted while the daemon was away.
+    package func removeAll(but tasks: [SwarmTask]) throws {
+        let known = Set(tasks.map { "\($0.id)" })
+        for name in names(in: path) where !known.contains(name) {
+            try FileManager.default.removeItem(atPath: "\(path)/\(name)")
+        }
+    }
+
+    /// Removes everything, for a node that leaves its swarm.
+    package func removeAll() throws {
+        if !FileManager.default.fileExists(atPath: path) { return }
+        try MemoryFolder.unmount(path)
+        try FileManager.default.removeItem(atPath: path)
+    }
+
+    private func names(in folder: String) -> [String] {
+        (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
+    }
+}

@@ -1,0 +1,60 @@
+import Base
+import LinuxSystem
+import Raft
+
+/// Requests that wait through a change of the leader.
+extension RaftNode {
+    private static var pause: Duration { .milliseconds(20) }
+
+    /// Proposes an entry again and again, until it is applied or the time is over.
+    ///
+    /// `entry` is called for each attempt. Its command has to take effect once however often it is
+    /// applied. Throws: what `entry` throws, and the `RaftNodeError` of the last attempt.
+    package func propose(
+        withinMilliseconds limit: UInt64,
+        _ entry: () throws -> [UInt8]
+    ) async throws -> [UInt8] {
+        let deadline = Clock.now().advanced(milliseconds: limit)
+        while true {
+            let bytes = try entry()
+            let result = await withCheckedContinuation { continuation in
+                propose(bytes) { continuation.resume(returning: $0) }
+            }
+            guard case .failure(let error) = result, error.isPassing, Clock.now() < deadline else {
+                return try result.get()
+            }
+            // A new leader needs some round trips; a cancellation ends the attempts.
+            try await Task.sleep(for: Self.pause)
+        }
+    }
+
+    /// A state with everything that was committed before; nil without a leader.
+    ///
+    /// `limit`: how long to ask again once the first attempt has failed.
+    package func read(withinMilliseconds limit: UInt64) async -> Machine? {
+        var deadline: Moment?
+        while true {
+            let result = await withCheckedContinuation { continuation in
+                read { continuation.resume(returning: $0) }
+            }
+            if case .success(let machine) = result { return machine }
+            let end = deadline ?? Clock.now().advanced(milliseconds: limit)
+            deadline = end
+            // A new leader needs some round trips; a cancellation ends the attempts.
+            guard status.failure == nil, Clock.now() < end,
+                (try? await Task.sleep(for: Self.pause)) != nil
+            else { return nil }
+        }
+    }
+}
+
+extension RaftNodeError {
+    /// Whether another attempt may succeed.
+    fileprivate var isPassing: Bool {
+        switch self {
+        case .refused(.inadmissible), .refused(.tooLarge): false
+        case .busy, .refused, .superseded, .unknown: true
+        case .stopped, .unreadable, .journal, .system, .damagedAlone, .state, .fault, .halted: false
+        }
+    }
+}

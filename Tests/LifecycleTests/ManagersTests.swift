@@ -1,0 +1,134 @@
+import Testing
+
+@testable import SwarmCore
+
+@Suite("Simulated swarms with several managers")
+struct ManagersTests {
+    private func world(
+        _ seed: UInt64,
+        managers: Int = 3,
+        nodes: Int = 5,
+        _ change: (inout SwarmPlan) -> Void = { _ in }
+    ) -> SwarmWorld {
+        var plan = SwarmPlan()
+        plan.seed = seed
+        plan.managers = managers
+        plan.nodes = nodes
+        change(&plan)
+        return SwarmWorld(plan)
+    }
+
+    @Test("a swarm keeps its promises while its managers fail and change")
+    func frequent() {
+        let three = ([1, 2, 3, 4, 5, 23] as [UInt64]).map { world($0) }
+        let five = ([1, 2, 3, 4] as [UInt64]).map { world($0, managers: 5, nodes: 8) }
+        let figures = SwarmWorld.run(three + five)
+        for fault in SwarmPlan.faults(managers: 3) { #expect(figures[fault.rawValue] ?? 0 > 0) }
+        let names = ["leaders", "answered", "unanswered", "forwarded", "restored", "down", "left"]
+        for name in names { #expect(figures[name] ?? 0 > 0, "\(name)") }
+    }
+
+    @Test("no request takes effect twice when a new leader's calendar is hours ahead")
+    func clocks() {
+        // The first one found a bug once.
+        let figures = SwarmWorld.run(
+            ([13, 1, 2] as [UInt64]).map {
+                world($0) {
+                    $0.faultMilliseconds = 40_000
+                    $0.seconds = 600
+                }
+            }
+        )
+        #expect(figures["takeovers"] ?? 0 > 0)
+    }
+
+    @Test("a change of the leader restarts no task, and requests are answered again within 4 s")
+    func leaders() throws {
+        for seed in 1...3 as ClosedRange<UInt64> {
+            // Without further faults in this time.
+            let world = world(seed, managers: 5, nodes: 5) { $0.faultMilliseconds = 1 << 40 }
+            world.begin()
+            let before = world.containerCount
+            for fault in [SwarmFault.kill, .cut, .mute, .kill] {
+                world.strike(fault, try #require(world.leadingPlace), for: 8_000)
+                world.advance(milliseconds: 4_000)
+                let answered = world.figures["answered"] ?? 0
+                world.advance(milliseconds: 2_000)
+                #expect(world.figures["answered"] ?? 0 > answered)
+                world.advance(milliseconds: 4_000)
+            }
+            world.recover()
+            world.expectSound()
+            #expect(world.figures["leaders"] == 5)
+            #expect(world.containerCount == before && world.figures["down"] == nil)
+        }
+    }
+
+    @Test("nodes read each other's gossip while each leader replaces its keys and is killed")
+    func keys() throws {
+        for seed in 1...3 as ClosedRange<UInt64> {
+            let world = world(seed, managers: 3, nodes: 5) { $0.faultMilliseconds = 1 << 40 }
+            world.begin()
+            for count in 1...4 {
+                // For the next leader, the keys are old: calendars differ by up to a day anyway.
+                world.setCalendars(aheadBy: 37)
+                world.strike(.kill, try #require(world.leadingPlace), for: 2_000)
+                for _ in 0..<1_300 where world.figures["rotations"] != count {
+                    world.advance(milliseconds: 50)
+                }
+                #expect(world.figures["rotations"] == count)
+            }
+            world.recover()
+            world.expectSound()
+        }
+    }
+
+    @Test("a leader whose calendar is years ahead does not move the swarm's time")
+    func wrongCalendar() throws {
+        for seed in 1...3 as ClosedRange<UInt64> {
+            let world = world(seed, nodes: 3) { $0.faultMilliseconds = 1 << 40 }
+            world.begin()
+            world.machines[1].clockError += 10 * 365 * 86_400 * 1_000_000_000
+            for _ in 0..<30 where world.leadingPlace != 1 {
+                world.strike(.kill, try #require(world.leadingPlace), for: 3_000)
+                world.advance(milliseconds: 8_000)
+            }
+            try #require(world.leadingPlace == 1)
+            world.advance(milliseconds: 10_000)
+            world.expectSound()
+            // The other calendars differ by up to a day.
+            #expect(world.state.newestTime < world.time(of: world.machines[0]).advanced(by: 86_400))
+        }
+    }
+
+    @Test("newer rules begin once the last manager has the build that knows them")
+    func upgrade() {
+        for seed in 1...3 as ClosedRange<UInt64> {
+            let world = world(seed, nodes: 4) {
+                $0.faultMilliseconds = 1 << 40
+                $0.isUpgrade = true
+            }
+            world.begin()
+            // One goes back before the last has it.
+            for (place, isNewest) in [(0, true), (1, true), (0, false), (2, true), (0, true)] {
+                #expect(!world.hasNewestRules)
+                world.install(isNewest: isNewest, on: place)
+                world.advance(milliseconds: 10_000)
+            }
+            #expect(world.hasNewestRules)
+            world.recover()
+            world.expectSound()
+        }
+    }
+
+    @Test("the same seed gives the same run")
+    func deterministic() {
+        let transcripts = ([3, 3, 4] as [UInt64]).map { seed in
+            let world = world(seed)
+            world.run()
+            return world.transcript
+        }
+        #expect(transcripts[0] == transcripts[1])
+        #expect(transcripts[0] != transcripts[2])
+    }
+}

@@ -1,0 +1,66 @@
+import SwarmCore
+
+/// The size of a simulated swarm, and for how long it meets faults.
+struct SwarmPlan: Hashable, Sendable {
+    var nodes = 5
+    /// The number of nodes that are managers at first; a single manager is none of the nodes.
+    var managers = 1
+    var services = 3
+    /// The tasks of each service.
+    var replicas: UInt64 = 4
+    /// Virtual seconds with faults; then the swarm has to recover.
+    var seconds: UInt64 = 120
+    /// The average time between two faults.
+    var faultMilliseconds: UInt64 = 5_000
+    /// Whether all managers begin with an earlier build, which knows older rules.
+    var isUpgrade = false
+    /// Whether an operator does every `SwarmOperation` at random; it needs several managers.
+    var hasOperators = false
+    var defect: SwarmDefect?
+    var seed: UInt64 = 1
+
+    var firstRules: RulesVersion { isUpgrade ? RulesVersion(0) : .first }
+
+    /// The faults that a swarm with this number of managers can meet.
+    static func faults(managers: Int) -> [SwarmFault] {
+        SwarmFault.allCases.filter {
+            switch $0 {
+            case .manager: managers == 1
+            case .disk, .role: managers > 1
+            default: true
+            }
+        }
+    }
+}
+
+/// What happens to a simulated swarm from outside.
+enum SwarmFault: String, Hashable, Sendable, CaseIterable {
+    /// The node and all others do not reach each other.
+    case cut
+    /// The node's messages do not arrive; those for it do.
+    case mute
+    /// The connections of the node are reset.
+    case reset
+    /// The node's daemon is killed; its containers live on.
+    case kill
+    /// The machine loses its power.
+    case crash
+    /// A user removes the node by force while it is away, and lets it join again.
+    case remove
+    /// The only manager's daemon is killed.
+    case manager
+    /// A user changes a service.
+    case update
+    /// The disk of a manager is slow.
+    case disk
+    /// A user promotes or demotes a node.
+    case role
+}
+
+/// A mistake of an earlier build, which the daemons of a run make again.
+enum SwarmDefect {
+    /// A recovered manager gives new ones the identity of the log before its recovery.
+    case staleIdentity
+    /// `docker swarm leave` succeeds during a join, which goes on.
+    case joinAfterLeave
+}

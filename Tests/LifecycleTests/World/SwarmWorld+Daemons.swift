@@ -1,0 +1,226 @@
+import Base
+import Node
+import SwarmCore
+
+@testable import Simulation
+
+/// The daemons of the machines: each drives `NodeLifecycle`, as the real one does.
+extension SwarmWorld {
+    func startDaemon(_ place: Int) {
+        let machine = machines[place]
+        guard machine.hasPower, !machine.isDaemonUp else { return }
+        machine.boot += 1
+        machine.daemon = SwarmDaemon(seed: generator.next(), at: now)
+        command(.start, on: place)
+    }
+
+    /// The daemon is killed: its containers live on, and steps on them may still take effect.
+    func killDaemon(_ place: Int) {
+        let machine = machines[place]
+        guard let daemon = machine.daemon.take() else { return }
+        machine.boot += 1
+        stopManager(on: place, isKilled: true)
+        machine.engine.events = []
+        for link in [daemon.link, daemon.call?.link].compactMap(\.self) { closeNodeSide(link) }
+    }
+
+    // MARK: Inputs
+
+    func feed(_ input: NodeLifecycle.Input, to place: Int) {
+        machines[place].daemon?.engine.handle(input, at: now)
+        run(place)
+    }
+
+    func feed(_ input: NodeSession.Input, to place: Int) { feed(.node(.session(input)), to: place) }
+
+    /// Passes an input to the node that runs now, after some milliseconds.
+    func post(_ input: ActiveNode.Input, to place: Int, after milliseconds: UInt64 = 1) {
+        let generation = machines[place].daemon?.generation
+        later(milliseconds, on: place) { world, daemon in
+            if daemon.generation == generation { world.feed(.node(input), to: place) }
+        }
+    }
+
+    /// Ends a turn of the daemon's thread.
+    func wake(_ place: Int) {
+        guard let daemon = machines[place].daemon else { return }
+        daemon.engine.handle(.calendar(time(of: machines[place])), at: now)
+        if daemon.hasNews { daemon.engine.handle(.managerChanged, at: now) }
+        daemon.hasNews = false
+        daemon.engine.wakeIfDue(at: now)
+        run(place)
+    }
+
+    func receive(_ packet: SwarmPacket.Down, on id: Dispatch.LinkID, _ place: Int) {
+        guard let daemon = machines[place].daemon else { return }
+        if case .reached = packet { send(up: .opened, on: id) }
+        if daemon.call?.link == id { return hear(packet, place) }
+        guard daemon.link == id else { return }
+        switch packet {
+        case .reached: feed(.reached, to: place)
+        case .opened: feed(.opened, to: place)
+        case .message(let message): feed(.received(message), to: place)
+        case .end(let reason):
+            daemon.link = nil
+            feed(.closed(reason), to: place)
+        }
+    }
+
+    // MARK: Outputs
+
+    /// Does what the daemon's engine asks for.
+    private func run(_ place: Int) {
+        guard let daemon = machines[place].daemon else { return }
+        while let output = daemon.engine.next() {
+            switch output {
+            case .reply(let id, let fault): checkReply(to: id, fault, place)
+            case .begin(let id, let step): begin(step, id, place)
+            case .cancel: endCall(place)
+            case .renew(let member):
+                machines[place].folder.member = member
+                if member.isManager { manager(on: place)?.identity = member.identity }
+            case .node(let output): perform(output, daemon, place)
+            case .lookAtManager:
+                if let view = view(of: place) { daemon.engine.handle(.manager(view), at: now) }
+            case .manage(let number, let chores):
+                daemon.round = SwarmDaemon.Round(number: number, rest: chores)
+                later(0, on: place) { world, _ in world.continueRound(number, place) }
+            case .configure(let setting): configure(setting, place)
+            case .log(let line): note("\(machines[place].name): \(line.text) \(line.why ?? "")")
+            }
+        }
+    }
+
+    private func perform(_ output: ActiveNode.Output, _ daemon: SwarmDaemon, _ place: Int) {
+        let machine = machines[place]
+        switch output {
+        case .link(let output): perform(output, daemon, place)
+        case .storeSwarm(let swarm): machine.folder.orders.swarm = swarm
+        case .storeTasks(let tasks): machine.folder.orders.assignment = tasks
+        case .storeStatuses(let statuses, _): machine.folder.orders.assignment?.note(statuses)
+        case .publish(let orders): daemon.orders = orders
+        case .work(.list(let number)):
+            post(.work(.listed(number, machine.engine.listed)), to: place)
+        case .work(.begin(let id, let step, let task)):
+            let (boot, generation) = (machine.boot, daemon.generation)
+            let step = SwarmStep(
+                machine: place,
+                boot: boot,
+                generation: generation,
+                id: id,
+                step: step,
+                task: task
+            )
+            schedule(.step(step), at: now.advanced(milliseconds: duration(of: step.step)))
+        case .work(.cancel), .work(.report), .log: break
+        case .network(let job): post(.network(.ended(job, .success(nil))), to: place)
+        case .look:
+            var facts = NodeFacts(machine: Self.description(of: machine.name))
+            facts.whole = facts.machine
+            daemon.engine.handle(.node(.facts(facts)), at: now)
+        }
+    }
+
+    /// The part of `ManagerLink`.
+    private func perform(_ output: NodeSession.Output, _ daemon: SwarmDaemon, _ place: Int) {
+        switch output {
+        case .connect(let manager): daemon.link = connect(place, to: manager, as: daemon.identity)
+        case .send(let message):
+            if case .report(let number, let statuses) = message {
+                daemon.report = (number, statuses)
+            }
+            if let link = daemon.link { send(up: .message(message), on: link) }
+        case .close:
+            guard let link = daemon.link.take() else { return }
+            closeNodeSide(link)
+            post(.closed, to: place, after: 5)
+        case .assign(let change):
+            figures["assigned", default: 0] += 1
+            for task in change.tasks {
+                checks.addresses[task.id] = task.attachments.flatMap(\.addresses).map(\.address)
+            }
+        case .settled(let number):
+            if let report = daemon.report, report.number == number {
+                checkAcknowledged(report.statuses)
+            }
+        case .removed: figures["left", default: 0] += 1
+        case .welcome(let welcome):
+            daemon.root = welcome.root
+            trustRoot(daemon, place)
+        case .renew: post(.session(.requested(newRequest(place))), to: place, after: 0)
+        case .renewed(let text):
+            daemon.identity = daemon.identity?.with(certificate: text)
+            tellIdentity(daemon, place)
+            post(
+                .session(.certified(age: .zero, lifetime: .seconds(7_776_000))),
+                to: place,
+                after: 0
+            )
+            trustRoot(daemon, place)
+        case .isolated, .sendLog, .trouble: break
+        }
+    }
+
+    private func trustRoot(_ daemon: SwarmDaemon, _ place: Int) {
+        guard let identity = daemon.identity, daemon.root != identity.root,
+            identity.isTrusted(by: daemon.root)
+        else { return }
+        daemon.identity = identity.with(root: daemon.root)
+        tellIdentity(daemon, place)
+    }
+
+    private func tellIdentity(_ daemon: SwarmDaemon, _ place: Int) {
+        guard let identity = daemon.identity else { return }
+        daemon.engine.handle(.renewed(identity, identity.role), at: now)
+    }
+
+    /// A certificate request that no other one equals.
+    func newRequest(_ place: Int) -> [UInt8] {
+        machines[place].requests += 1
+        return Array("\(machines[place].name)-\(machines[place].requests)".utf8)
+    }
+
+    private static func description(of name: String) -> NodeDescription {
+        var description = NodeDescription()
+        description.hostname = name
+        description.platform = Platform()
+        description.platform?.os = "linux"
+        description.platform?.architecture = "amd64"
+        description.resources = Resources()
+        description.resources?.nanoCPUs = 8_000_000_000
+        description.resources?.memoryBytes = 16 << 30
+        return description
+    }
+
+    // MARK: The container engine
+
+    private func duration(of step: Work.Step) -> UInt64 {
+        switch step {
+        case .pull: generator.within(50...1_000)
+        case .stop: generator.within(10...100)
+        default: generator.within(1...20)
+        }
+    }
+
+    func finish(_ step: SwarmStep) {
+        let machine = machines[step.machine]
+        let isCurrent = machine.boot == step.boot && machine.daemon?.generation == step.generation
+        // The engine may carry out what a stopped agent had asked for.
+        guard machine.hasPower, isCurrent || generator.isLucky(percent: 50) else { return }
+        let end = machine.engine.perform(step.step, step.id.task, step.task)
+        if let problem = machine.engine.problem { fail("\(machine.name): \(problem)") }
+        if isCurrent { feed(.node(.work(.ended(step.id, end))), to: step.machine) }
+        for event in machine.engine.events { post(.work(event), to: step.machine) }
+        machine.engine.events = []
+    }
+}
+
+/// A step that a machine's container engine carries out.
+struct SwarmStep: Sendable {
+    let machine: Int
+    let boot: Int
+    let generation: Int
+    let id: Work.StepID
+    let step: Work.Step
+    let task: SwarmTask?
+}
