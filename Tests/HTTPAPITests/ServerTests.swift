@@ -1,6 +1,7 @@
 import Base
 import FoundationEssentials
 import HTTPAPI
+import HTTPClient
 import InProcess
 import JSONWire
 import NIOCore

@@ -139,7 +139,7 @@ struct HTTPClientTests {
         let client = HTTPClient(socketPath: "/nonexistent/engine.sock")
         let cause = HTTPClientError.unreachable(
             path: "/nonexistent/engine.sock",
-            cause: "no such file"
+            cause: .absent
         )
         await #expect(throws: cause) {
             try await client.send(HTTPRequest("GET", "/"), timeoutMilliseconds: 60_000)

@@ -1,4 +1,5 @@
 import HTTPAPI
+import HTTPClient
 import JSONWire
 import Testing
 import waggle

@@ -1,4 +1,5 @@
 package import HTTPAPI
+import HTTPClient
 import JSONWire
 
 /// Exit codes of all commands.

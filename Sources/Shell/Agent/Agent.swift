@@ -67,7 +67,7 @@ package final class Agent: Sendable {
     ) async throws(EngineFault) -> TaskLog {
         guard let engine else {
             let cause = status.problem ?? "not connected yet"
-            throw .lost(.unreachable(path: http.socketPath, cause: cause))
+            throw .lost(.unreachable(path: http.socketPath, cause: .other(cause)))
         }
         return try await TaskLog(engine, task, query)
     }

@@ -1,4 +1,6 @@
 import Base
+import FoundationEssentials
+import HTTPClient
 import JSONWire
 import LinuxSystem
 import OpenSSL
@@ -10,7 +12,7 @@ import SwarmCore
 /// certificate of the swarm's root; the manager shows its own.
 struct SigningServer {
     private static let milliseconds: UInt64 = 5_000
-    private static let standardPort: UInt16 = 443
+    private static let standardPort = 443
 
     private let url: String
     private let host: String
@@ -19,19 +21,15 @@ struct SigningServer {
 
     /// Nil for a text that is no `https` URL.
     init?(_ url: String) {
-        guard url.hasPrefix("https://") else { return nil }
-        let rest = url.dropFirst(8)
-        let place = rest.prefix { $0 != "/" }
-        let isIPv6 = place.hasPrefix("[")
-        let host = isIPv6 ? place.dropFirst().prefix { $0 != "]" } : place.prefix { $0 != ":" }
-        let end = place.dropFirst(host.count + (isIPv6 ? 2 : 0))
-        guard !host.isEmpty, end.isEmpty || end.hasPrefix(":"),
-            let port = end.isEmpty ? Self.standardPort : UInt16(end.dropFirst())
+        guard let parts = URLComponents(string: url), parts.scheme == "https",
+            let host = parts.host?.filter({ $0 != "[" && $0 != "]" }), !host.isEmpty,
+            let port = UInt16(exactly: parts.port ?? Self.standardPort)
         else { return nil }
         self.url = url
-        self.host = String(host)
+        self.host = host
         self.port = port
-        path = rest.count == place.count ? "/" : String(rest.dropFirst(place.count))
+        let query = parts.percentEncodedQuery.map { "?" + $0 } ?? ""
+        path = (parts.path.isEmpty ? "/" : parts.percentEncodedPath) + query
     }
 
     /// Returns the certificate as PEM text; blocks the thread.
@@ -57,19 +55,23 @@ struct SigningServer {
                 ],
             ],
         ]
-        let reply: [UInt8]
+        let bytes: [UInt8]
         do {
-            reply = try post(body.bytes, as: identity, trusting: root)
+            bytes = try post(body.bytes, as: identity, trusting: root)
         } catch { throw SigningFault("\(url) cannot be asked: \(error)", isPassing: true) }
-        // HTTP/1.0 has no chunks, so the body is all after the empty line.
-        guard let end = reply.firstRange(of: Array("\r\n\r\n".utf8)),
-            let answer = try? JSONValue(parsing: Array(reply[end.upperBound...]))
-        else { throw SigningFault("\(url) does not answer as CFSSL does", isPassing: false) }
-        guard answer["success"]?.boolValue == true,
-            let text = answer["result"]?["certificate"]?.stringValue
+        guard let reply = try? HTTPReply(parsing: bytes) else {
+            throw SigningFault("\(url) does not answer as CFSSL does", isPassing: false)
+        }
+        let answer = try? JSONValue(parsing: reply.body)
+        guard reply.status == 200, answer?["success"]?.boolValue == true,
+            let text = answer?["result"]?["certificate"]?.stringValue
         else {
-            let why = answer["errors"]?.arrayValue?.first?["message"]?.stringValue
-            throw SigningFault("\(url) refuses: \(why ?? "it gives no reason")", isPassing: false)
+            let why = answer?["errors"]?.arrayValue?.first?["message"]?.stringValue
+            throw SigningFault(
+                "\(url) refuses: \(why ?? "status \(reply.status), without a certificate")",
+                // Such as a proxy whose server restarts.
+                isPassing: why == nil && reply.status >= 500
+            )
         }
         return Array(text.utf8)
     }

@@ -1,4 +1,3 @@
-import Glibc
 import NIOCore
 import NIOHTTP1
 import NIOPosix
@@ -126,22 +125,12 @@ package struct HTTPClient: Sendable {
         do {
             channel = try await bootstrap.connect(unixDomainSocketPath: socketPath).get()
         } catch {
-            throw .unreachable(path: socketPath, cause: Self.cause(error))
+            throw .unreachable(path: socketPath, cause: ConnectFailure(error))
         }
         if Task.isCancelled {
             channel.close(promise: nil)
             throw .cancelled
         }
         return channel
-    }
-
-    private static func cause(_ error: any Error) -> String {
-        guard let error = error as? IOError else { return "\(error)" }
-        return switch error.errnoCode {
-        case ENOENT: "no such file"
-        case EACCES: "permission denied"
-        case ECONNREFUSED: "connection refused"
-        default: "error \(error.errnoCode)"
-        }
     }
 }

@@ -78,7 +78,7 @@ package struct HTTPReply: Hashable, Sendable {
 /// Why an exchange ended early.
 package enum HTTPClientError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Nothing answers on the socket.
-    case unreachable(path: String, cause: String)
+    case unreachable(path: String, cause: ConnectFailure)
     case broken(cause: String)
     case timeout(milliseconds: Int64)
     case tooLarge(bytesMax: Int)

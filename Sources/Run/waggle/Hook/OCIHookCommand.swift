@@ -1,6 +1,7 @@
 import ArgumentParser
 import Base
 import HTTPAPI
+import HTTPClient
 import JSONWire
 import LinuxSystem
 

@@ -1,3 +1,4 @@
+import Glibc
 import NIOCore
 
 /// Reason why a connection to a unix socket failed.
@@ -11,12 +12,11 @@ package enum ConnectFailure: Hashable, Sendable, CustomStringConvertible {
     /// The system's error text.
     case other(String)
 
-    init(_ error: any Error) {
-        // Linux error numbers, since NIO provides no names for them.
+    package init(_ error: any Error) {
         switch (error as? IOError)?.errnoCode {
-        case 2, 20: self = .absent
-        case 111: self = .refused
-        case 1, 13: self = .denied
+        case ENOENT, ENOTDIR: self = .absent
+        case ECONNREFUSED: self = .refused
+        case EPERM, EACCES: self = .denied
         default: self = .other("\(error)")
         }
     }
