@@ -26,7 +26,7 @@ KILLS ?= 2000
 DAEMONS ?= 50
 
 # The commit whose managers an upgrade begins with.
-FROM ?= 5ad6872d
+FROM ?= dca917b1
 
 # The scenarios of `make test-machine`; all by default.
 SCENARIOS ?=
@@ -44,15 +44,11 @@ SEEDS ?= 2000
 # intermediate code refuses. What comes of it runs.
 WITHOUT_VERIFIER := -Xswiftc -Xfrontend -Xswiftc -disable-llvm-verify
 
-.PHONY: help run demo deb test test-peers test-release test-machine test-upgrade steady bench soak cluster-soak swarm-soak managers-soak scale ring simulate mutations fuzz asan tsan format lint build install clean
+.PHONY: help run demo deb test test-peers test-release test-machine test-upgrade steady bench soak cluster-soak managers-soak scale ring simulate mutations fuzz asan tsan format lint build dependencies install clean
 
-help: ## list these targets
-	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
+##@ Build and run
 
-install: ## install what is missing (apt, as root); otherwise say what is
-	@.ci/install
-
-build: install ## build the release executable
+build: dependencies ## build the release executable
 	swift build -c release --product waggle
 
 deb: ## build a Debian package, .build-deb/waggle_VERSION_ARCHITECTURE.deb
@@ -67,7 +63,21 @@ demo: build ## show the docker command driving a swarm with real containers; as 
 	@.ci/install peers
 	@WAGGLE_BIN="$(CURDIR)/$(RELEASE)" fixtures/demo/swarm
 
-test: install ## build and run the tests of every change
+dependencies: ## install the Debian packages that building needs (apt, as root)
+	@.ci/install
+
+# The earlier name; `make deb` builds the package that installs Waggle.
+install: dependencies
+
+clean: ## remove everything that was built
+	rm -rf .build .build-asan .build-tsan .build-fuzz .build-deb .build-upgrade .build-tools .build-machine
+
+help: ## list these targets
+	@sed -nE 's/^##@ (.*)/\n\1/p; s/^([a-z-]+):.*## /  \1\t/p' $(MAKEFILE_LIST) | expand -t 18
+
+##@ Test
+
+test: dependencies ## build and run the tests of every change
 	@.ci/tests test
 
 test-peers: ## tests with real processes, and with serf, memberlist, dockerd, podman and other resolvers
@@ -87,8 +97,25 @@ test-upgrade: build ## upgrade the managers of a swarm from the commit FROM whil
 	@.ci/install peers
 	@WAGGLE_BIN="$(CURDIR)/$(RELEASE)" .ci/upgrade $(FROM)
 
-steady: install ## run the tests that match FILTER so often as TIMES says, beside two busy loops
+steady: dependencies ## run the tests that match FILTER so often as TIMES says, beside two busy loops
 	@.ci/tests steady '$(FILTER)' $(TIMES)
+
+mutations: build ## make known mistakes in a copy of the Raft engine; say by how many of SEEDS they are noticed
+	@nice -n 19 .ci/mutations $(SEEDS)
+
+fuzz: dependencies ## run every fuzz target for SECONDS_PER_TARGET seconds
+	@SECONDS_PER_TARGET=$(SECONDS_PER_TARGET) .ci/fuzz
+
+asan: dependencies ## run the tests under the address sanitizer
+	LSAN_OPTIONS=suppressions="$(CURDIR)/.ci/lsan-suppressions" \
+		swift test --disable-xctest --no-parallel --sanitize=address --scratch-path .build-asan --filter '$(FILTER)'
+
+tsan: dependencies ## run the tests under the thread sanitizer
+	TSAN_OPTIONS=suppressions="$(CURDIR)/.ci/tsan-suppressions" \
+		swift test --disable-xctest --no-parallel --sanitize=thread --scratch-path .build-tsan \
+		$(WITHOUT_VERIFIER) --filter '$(FILTER)'
+
+##@ Measure
 
 bench: build ## tables of cost against the peers found on this machine
 	@WAGGLE_BIN="$(CURDIR)/$(RELEASE)" .ci/bench
@@ -102,11 +129,6 @@ cluster-soak: build ## kill three managers in processes of their own CYCLES time
 	WAGGLE_WITH=peers WAGGLE_KEY_VALUE_BIN="$(CURDIR)/.build/release/KeyValueService" WAGGLE_CLUSTER_CYCLES=$(CYCLES) nice -n 10 \
 		swift test --disable-xctest --filter '^ClusterTests\.KillTests'
 
-swarm-soak: build ## kill three managers of a swarm in processes of their own CYCLES times while users change services
-	WAGGLE_WITH=peers swift build -c release --product ClusterService
-	WAGGLE_WITH=peers WAGGLE_CLUSTER_BIN="$(CURDIR)/.build/release/ClusterService" WAGGLE_SWARM_CYCLES=$(CYCLES) nice -n 10 \
-		swift test --disable-xctest --filter '^ClusterTests\.SwarmTests'
-
 managers-soak: build ## kill whole daemons that manage a swarm KILLS times while users change it; as root
 	@nice -n 10 fixtures/docker/soak.py "$(CURDIR)/$(RELEASE)" $(KILLS)
 
@@ -119,20 +141,7 @@ ring: build ## start DAEMONS nodes as one gossip cluster in a namespace; say wha
 simulate: build ## hold sets of gossip rules against each other in virtual time; PART=gossip or tables, CELLS=432
 	@WAGGLE_BIN="$(CURDIR)/$(RELEASE)" CELLS=$(CELLS) PART=$(PART) .ci/simulate
 
-mutations: build ## make known mistakes in a copy of the Raft engine; say by how many of SEEDS they are noticed
-	@nice -n 19 .ci/mutations $(SEEDS)
-
-fuzz: install ## run every fuzz target for SECONDS_PER_TARGET seconds
-	@SECONDS_PER_TARGET=$(SECONDS_PER_TARGET) .ci/fuzz
-
-asan: install ## run the tests under the address sanitizer
-	LSAN_OPTIONS=suppressions="$(CURDIR)/.ci/lsan-suppressions" \
-		swift test --disable-xctest --no-parallel --sanitize=address --scratch-path .build-asan --filter '$(FILTER)'
-
-tsan: install ## run the tests under the thread sanitizer
-	TSAN_OPTIONS=suppressions="$(CURDIR)/.ci/tsan-suppressions" \
-		swift test --disable-xctest --no-parallel --sanitize=thread --scratch-path .build-tsan \
-		$(WITHOUT_VERIFIER) --filter '$(FILTER)'
+##@ Style
 
 format: ## rewrite the sources in the house format
 	swift format -i --configuration $(CONFIGURATION) -r Sources Tests
@@ -140,6 +149,3 @@ format: ## rewrite the sources in the house format
 lint: ## check the format and the scripts without changing anything
 	swift format lint --strict --configuration $(CONFIGURATION) -r Sources Tests
 	shellcheck --external-sources --source-path=SCRIPTDIR .ci/tools $$(find Tests/Scripts -type f)
-
-clean: ## remove everything that was built
-	rm -rf .build .build-asan .build-tsan .build-fuzz .build-deb .build-upgrade .build-tools .build-machine
