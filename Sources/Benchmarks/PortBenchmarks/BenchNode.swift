@@ -37,7 +37,7 @@ struct BenchNode: Sendable {
         settings.listen = SocketEndpoint(Self.address)
         settings.advertise = settings.listen
         var logger = Logger(label: name)
-        logger.logLevel = .warning
+        logger.logLevel = .error
         driver = try NodeDriver(settings, host: NoNetworks(), logger: logger)
         try await driver.run(.start)
         var join = JoinSwarm()
