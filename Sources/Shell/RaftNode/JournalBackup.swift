@@ -27,7 +27,7 @@ package enum JournalBackup {
         return plan
     }
 
-    /// Reads a backup; `next` returns so many bytes, or fewer at the end.
+    /// Reads a backup; `next(count)` returns the next `count` bytes, or fewer at the end.
     package static func read(
         next: (Int) throws -> [UInt8],
         each: (BackupFile.Record) throws -> Void

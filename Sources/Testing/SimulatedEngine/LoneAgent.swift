@@ -34,7 +34,7 @@ package final class LoneAgent: Sendable {
         post(.leave)
         let end = ContinuousClock.now + .milliseconds(timeoutMilliseconds)
         while !isEmpty.load(ordering: .relaxed) {
-            // A cancellation ends the sleep early.
+            // Polls, because the engine announces no end; a cancellation ends the wait.
             guard ContinuousClock.now < end, (try? await Task.sleep(for: .milliseconds(10))) != nil
             else { return false }
         }
@@ -45,7 +45,7 @@ package final class LoneAgent: Sendable {
     func run(_ rules: Work.Rules, report: ([TaskStatusReport]) -> Void) async {
         let watch = Task { await agent.run() }
         let ticks = Task { [inbox] in
-            // A cancellation ends the sleep early.
+            // Wakes the engine for its timers, until this task is cancelled.
             while (try? await Task.sleep(for: .milliseconds(10))) != nil { inbox.yield(nil) }
         }
         var work = Work(rules)

@@ -43,6 +43,7 @@ extension GossipControl {
         after delay: Duration
     ) {
         Task {
+            // Other nodes do not confirm that their connections have ended, so this waits.
             try await Task.sleep(for: delay)
             for peer in peers { try await removeOwnPeer(peer.endpoint, on: peer.network) }
         }
