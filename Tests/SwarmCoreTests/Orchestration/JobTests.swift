@@ -43,7 +43,11 @@ struct JobTests {
             $0.task.restart?.delay = .seconds(1)
             $0.task.restart?.attemptsMax = 2
         }
-        try cluster.run(for: .seconds(60))
+        try cluster.run(for: .seconds(60)) { state in
+            guard let service = state.service(job) else { return }
+            let isOver = state.tasks(of: job).count { $0.observed == .failed } == 6
+            #expect((state.failedTask(ofJob: service) != nil) == isOver)
+        }
         let tasks = cluster.state.tasks(of: job)
         #expect(tasks.map(\.slot) == [1, 1, 1, 2, 2, 2])
         #expect(tasks.allSatisfy { $0.observed == .failed })

@@ -35,14 +35,15 @@ struct RestartTests {
     }
 
     @Test(
-        "the restart delay doubles while tasks fail soon after their start",
+        "the restart delay doubles up to 30 s while tasks fail soon after their start",
         arguments: [false, true]
     )
     func backOff(isForgetful: Bool) throws {
         for image in ["app:crash-0", "app:vanish-0"] {
             let gaps = try starts(image, for: 160, isForgetful: isForgetful) { _ in }
-            #expect(gaps == [5, 10, 20, 40, 80])
+            #expect(gaps == [5, 10, 20, 30, 30, 30, 30])
         }
+        #expect(try starts("app:crash-0", for: 130) { $0.delay = .seconds(40) } == [40, 40, 40])
     }
 
     @Test("the delay stays the same after tasks that complete")
@@ -74,8 +75,24 @@ struct RestartTests {
         #expect(gaps.count >= 6)
         let few = try starts("app:crash-10", for: 120) {
             $0.attemptsMax = 1
-            $0.window = .seconds(12)
+            // The second failure comes 15 s after the first restart.
+            $0.window = .seconds(20)
         }
         #expect(few.count == 1)
+    }
+
+    @Test("only the restarts within the window count", arguments: [false, true])
+    func attemptsInWindow(isForgetful: Bool) throws {
+        func gaps(attempts: UInt64, window: Int) throws -> [Int] {
+            try starts("app:crash-0", for: 500, isForgetful: isForgetful) {
+                ($0.attemptsMax, $0.window) = (attempts, .seconds(window))
+                $0.delay = .seconds(30)
+            }
+        }
+        #expect(try gaps(attempts: 3, window: 80).count == 16)
+        #expect(try gaps(attempts: 3, window: 100).count == 3)
+        // More attempts than the history keeps.
+        #expect(try gaps(attempts: 8, window: 230).count == 16)
+        #expect(try gaps(attempts: 8, window: 250).count == 8)
     }
 }

@@ -285,6 +285,35 @@ struct UpdateTests {
         #expect(cluster.state.service(web)?.updateStatus?.state == .completed)
     }
 
+    @Test(
+        "a start-first update of tasks that exclude each other completes, and never has fewer",
+        arguments: ["port", "global port", "maximum"]
+    )
+    func startFirstWithoutRoom(kind: String) throws {
+        var cluster = try LedCluster(nodes: ["a", "b"])
+        let web = try cluster.makeService("web") {
+            $0.mode = kind == "global port" ? .global : .replicated(replicas: 2)
+            $0.update = UpdateConfig()
+            $0.update?.order = .startFirst
+            $0.task.placement = Placement()
+            $0.endpoint = EndpointSpec()
+            if kind == "maximum" {
+                $0.task.placement?.replicasMax = 1
+            } else {
+                $0.endpoint?.ports = [PortConfig(target: 80, published: 80, mode: .host)]
+            }
+        }
+        try cluster.run(for: .seconds(2))
+        try cluster.update(web) { $0.task.runtime = .container(image: "app:2") }
+        try cluster.run(for: .seconds(20)) { state in
+            let running = state.tasks(of: web).filter { $0.observed == .running }
+            #expect(Set(running.filter { $0.desired == .running }.map(\.node)).count == 2)
+        }
+        #expect(cluster.running(web) == ["node-a", "node-b"])
+        #expect(cluster.state.images(of: web) == ["app:2": 2])
+        #expect(cluster.state.service(web)?.updateStatus?.state == .completed)
+    }
+
     @Test("an update during another one continues to the newest spec")
     func overtaken() throws {
         var cluster = try updated(to: "app:2")

@@ -2,15 +2,17 @@
 ///
 /// Each task carries the number of consecutive ends before it, so no other history is needed. A
 /// task that has run long enough is proven and resets the count. The delay doubles while tasks
-/// fail soon after their start. SwarmKit counts restarts within a window, which never add up if
-/// tasks run longer than the window allows (swarmkit#2936); here the window is the time that a
-/// task must run to be proven.
+/// fail soon after their start. As in SwarmKit, a policy with a window counts only the restarts
+/// within it.
 struct RestartRule: Sendable {
     static let delayDefault = Duration.seconds(5)
     /// The limit of the doubled delay.
     ///
-    /// A longer delay in the policy stays as it is.
-    static let delayMax = Duration.seconds(300)
+    /// A longer delay in the policy stays as it is. It is short because many stacks wait for their
+    /// database by failing.
+    static let delayMax = Duration.seconds(30)
+    /// The most tasks of a slot that are kept beyond the history's limit, to count them in a window.
+    private static let attemptsKeptMax: UInt64 = 100
     /// The minimum delay between two starts from the second consecutive end on.
     static let delayMin = Duration.seconds(1)
     /// How long a task must run to be proven if the policy has no window.
@@ -45,8 +47,8 @@ struct RestartRule: Sendable {
         return min(delay, limit)
     }
 
-    /// Decides what follows a task that ended by itself.
-    func verdict(after task: Shared<SwarmTask>) -> Verdict {
+    /// Decides what follows the last task of a slot, which has ended by itself.
+    func verdict(after task: Shared<SwarmTask>, in place: TaskSlot) -> Verdict {
         switch policy.condition {
         case .none: return .never(isGivenUp: false)
         case .onFailure where task.value.observed == .complete: return .never(isGivenUp: false)
@@ -54,10 +56,34 @@ struct RestartRule: Sendable {
         default: break
         }
         let next = successor(of: task)
-        if policy.attemptsMax > 0, next.restarts > policy.attemptsMax {
+        if policy.attemptsMax > 0, next.restarts > policy.attemptsMax,
+            !hasWindow || attempts(in: place).count >= policy.attemptsMax
+        {
             return .never(isGivenUp: true)
         }
         return .again(at: start(of: task), restarts: next.restarts, next.cause)
+    }
+
+    /// Whether a slot of a job is complete or given up.
+    func isOver(_ place: TaskSlot) -> Bool {
+        guard place.standing.isEmpty, let last = place.tasks.last, last.value.hasEndedByItself,
+            case .never = verdict(after: last, in: place)
+        else { return false }
+        return true
+    }
+
+    private var hasWindow: Bool { policy.window ?? .zero > .zero }
+
+    /// The latest restarts within the window before the last task's last change, up to the limit.
+    ///
+    /// The history has to keep them.
+    func attempts(in place: TaskSlot) -> [TaskID] {
+        guard let window = policy.window, hasWindow, let end = place.tasks.last?.value.times.last
+        else { return [] }
+        return place.tasks.suffix(Int(min(policy.attemptsMax, Self.attemptsKeptMax))).filter {
+            $0.value.restarts > 0 && $0.value.meta.createdAt.advanced(by: window) > end.time
+        }
+        .map(\.id)
     }
 
     /// The restart count and cause of the task's successor, whatever the policy says.

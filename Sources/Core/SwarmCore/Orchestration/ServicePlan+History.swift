@@ -3,16 +3,16 @@ extension ServicePlan {
     /// Removes the oldest ended tasks of a slot beyond the cluster's limit, which includes the
     /// running task.
     ///
-    /// Keeps the tasks that plans depend on: the last one, which decides on a restart, and the
-    /// first one of an update.
+    /// Keeps the tasks that plans depend on: the last one and the attempts before it, which decide
+    /// on a restart, and the first one of an update.
     mutating func trim(_ place: TaskSlot) {
         let limit = state.cluster?.value.spec.taskHistoryMax ?? ClusterSpec().taskHistoryMax
         guard limit >= 0, place.tasks.count > limit else { return }
-        let first = firstOfUpdate(place)?.id
+        let kept = rule.attempts(in: place) + [firstOfUpdate(place)?.id].compactMap { $0 }
         var surplus = place.tasks.count - Int(clamping: limit)
         for task in place.tasks.dropLast() where surplus > 0 && !isFull {
             let isOver = task.value.desired >= .shutdown || task.value.observed == .complete
-            if task.value.isLive || !isOver || task.id == first { continue }
+            if task.value.isLive || !isOver || kept.contains(task.id) { continue }
             propose(.removeTask(task.id))
             surplus -= 1
         }

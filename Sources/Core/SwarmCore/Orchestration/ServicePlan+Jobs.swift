@@ -9,20 +9,12 @@ extension ServicePlan {
         let places = places.map { ofThisRun($0) }.filter { !$0.tasks.isEmpty }
         var active = 0
         for place in places where !isFull {
-            if !isOver(place) { active += 1 }
+            if !rule.isOver(place) { active += 1 }
             settle(place)
         }
         let total = Int(clamping: total)
         let concurrent = concurrent == 0 ? total : Int(clamping: concurrent)
         addSlots(min(concurrent - active, total - places.count), beside: places)
-    }
-
-    /// Whether the slot is complete or given up.
-    private func isOver(_ place: TaskSlot) -> Bool {
-        guard place.standing.isEmpty, let last = place.tasks.last, last.value.hasEndedByItself,
-            case .never = rule.verdict(after: last)
-        else { return false }
-        return true
     }
 
     /// Returns the slot without the tasks of earlier runs of the job, and removes those that still
@@ -34,5 +26,20 @@ extension ServicePlan {
         if place.tasks.allSatisfy(isOfRun) { return place }
         for row in place.tasks where !isOfRun(row) && row.value.isLive { remove(row) }
         return TaskSlot(slot: place.slot, node: place.node, tasks: place.tasks.filter(isOfRun)[...])
+    }
+}
+
+extension ClusterState {
+    /// A task of the job's current run that has failed for good, once nothing of the run is left.
+    package func failedTask(ofJob service: Service) -> SwarmTask? {
+        guard let mode = service.spec.mode, mode.isJob else { return nil }
+        let iteration = service.jobStatus?.iteration ?? .zero
+        let rows = sharedTasks(of: service.id).filter {
+            $0.value.jobIteration ?? .zero == iteration
+        }
+        let places = TaskSlot.places(rows, byNode: mode == .globalJob)
+        if case .replicatedJob(_, let total) = mode, places.count < total { return nil }
+        guard places.allSatisfy(RestartRule(service.spec).isOver) else { return nil }
+        return places.compactMap(\.tasks.last?.value).first { $0.observed != .complete }
     }
 }

@@ -51,7 +51,7 @@ extension ServicePlan {
         let isSame = isCurrent(last)
         // A new spec is a new attempt, so it does not wait for the old one's restart delay.
         if !isSame, mayBegin(place) { return create(place, .updated) }
-        switch rule.verdict(after: last) {
+        switch rule.verdict(after: last, in: place) {
         case .again(let due, let restarts, let cause):
             guard due <= time else { return wait(until: due) }
             create(place, cause, restarts: isSame ? restarts : 1, desired: .ready)
@@ -180,7 +180,7 @@ extension ServicePlan {
         guard limit <= time else { return wait(until: limit) }
         switch cause {
         case .rebalanced: remove(target)
-        case .updated where startsFirst(cause): break
+        case .updated where startsFirst(cause) && !state.bindsPorts(service.template): break
         case .updated:
             // Stopping the old task helps only if its node satisfies the constraints.
             for task in serving

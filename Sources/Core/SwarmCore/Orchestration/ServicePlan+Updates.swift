@@ -9,8 +9,7 @@ extension ServicePlan {
 
     /// Measures the progress of the update and reports its status.
     mutating func measure(_ places: [TaskSlot]) {
-        let isBack = updateState.rawValue >= UpdateStatus.State.rollbackStarted.rawValue
-        if let config = isBack ? service.spec.rollback : service.spec.update {
+        if let config = service.updateConfig {
             progress.config = config
         } else {
             progress.config.parallelism = 1
@@ -150,5 +149,14 @@ extension ServicePlan {
         let isOver = state == .completed || state == .rollbackCompleted
         status.completedAt = isOver ? time : nil
         propose(.setUpdateStatus(service.id, status))
+    }
+}
+
+extension Service {
+    /// The settings of the update or the rollback that is under way.
+    var updateConfig: UpdateConfig? {
+        let state = updateStatus?.state ?? .unknown
+        let isBack = state.rawValue >= UpdateStatus.State.rollbackStarted.rawValue
+        return isBack ? spec.rollback : spec.update
     }
 }

@@ -24,6 +24,7 @@ extension Scheduler {
         let groups = services[number].groups
         for (place, group) in groups.enumerated() {
             if turn.isFull { return }
+            placeSuccessors(group, of: number, &turn)
             if group.tasks.first?.task.value.node == nil {
                 fill(group, place, of: number, &turn)
             } else {
@@ -60,7 +61,7 @@ extension Scheduler {
         for (number, waiting) in group.tasks.enumerated() {
             if turn.isFull { break }
             let id = waiting.task.value.id
-            if turn.isLeaving(id) { continue }
+            if turn.needsNoNode(id) { continue }
             if strategy == .random { generator = SeededGenerator(seed: id.mixed) }
             let best = pools[pool].best(
                 view,
@@ -160,7 +161,7 @@ extension Scheduler {
         for waiting in group.tasks {
             if turn.isFull { return }
             let task = waiting.task.value
-            if turn.isLeaving(task.id) { continue }
+            if turn.needsNoNode(task.id) { continue }
             if template !== task.template {
                 template = task.template
                 filter = NodeFilter(turn.needs(of: task.template, strategy))
@@ -189,7 +190,7 @@ extension Scheduler {
 
     // MARK: Assignments of this turn
 
-    private mutating func give(_ task: TaskID, _ gift: Gift, _ turn: inout Turn) {
+    mutating func give(_ task: TaskID, _ gift: Gift, _ turn: inout Turn) {
         turn.commands.append(.assign(task, nodes.loads[gift.node].node.value.id, gift.claims))
         turn.given.append(gift)
         nodes.change(gift.node) { load in

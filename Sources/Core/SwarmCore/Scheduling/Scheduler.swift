@@ -82,12 +82,18 @@ package struct Scheduler: Sendable {
         let leaving: Set<TaskID>
         var commands: [Command] = []
         var given: [Gift] = []
+        /// Tasks that were placed beside the ones that they replace.
+        var successors: Set<TaskID> = []
         var refused: [Refused] = []
         var due: Timestamp?
 
         var isFull: Bool { commands.count >= max }
 
         func isLeaving(_ task: TaskID) -> Bool { !leaving.isEmpty && leaving.contains(task) }
+
+        func needsNoNode(_ task: TaskID) -> Bool {
+            isLeaving(task) || (!successors.isEmpty && successors.contains(task))
+        }
 
         func needs(
             of template: Shared<TaskTemplate>,
