@@ -13,6 +13,8 @@ package struct Endpoint: Sendable {
     package var origin: Origin = .command
     /// Whether it is being stopped or unhealthy, or a command drained it.
     package var drained = false
+    /// Whether it is not healthy yet: it has its own names, but not those of its service.
+    package var isStarting = false
     /// Whether its node does not answer.
     package internal(set) var isSuspected = false
     private var more: More?
@@ -106,6 +108,7 @@ extension Endpoint {
     /// Whether connections should go to an endpoint; the best conditions come first.
     package enum Condition: String, CaseIterable, Sendable {
         case active
+        case starting
         /// It still runs, but not for long.
         case drained
         /// Its node does not answer.
@@ -113,7 +116,7 @@ extension Endpoint {
     }
 
     package var condition: Condition {
-        isSuspected ? .suspected : drained ? .drained : .active
+        isSuspected ? .suspected : drained ? .drained : isStarting ? .starting : .active
     }
 }
 
@@ -122,7 +125,7 @@ extension Endpoint: Hashable {
         left.id == right.id && left.network == right.network && left.name == right.name
             && left.addedAt == right.addedAt && left.ipv4 == right.ipv4
             && left.origin == right.origin && left.drained == right.drained
-            && left.isSuspected == right.isSuspected
+            && left.isSuspected == right.isSuspected && left.isStarting == right.isStarting
             && left.more?.details == right.more?.details
     }
 

@@ -9,6 +9,8 @@ import Base
 ///     for each set, ascending by type:
 ///         type  u16    bytes of the target + 1, or 0  u8    records  u32    bytes of the image  u32
 ///         the target's bytes, for CNAME and DNAME    the image that the name server copies from
+///     if the standing has `hasVariants`, for each variant, and then 8 bytes of 0:
+///         scope  u64    record sets  u16    the sets, as above
 ///     places of the endpoints it comes from  u32 each, ascending
 ///     names directly below it  u32    how many endpoints  u32
 ///
@@ -17,6 +19,9 @@ enum NameBlock {
     static let nameStart = 8
     static let setHead = 11
     static let tail = 8
+    static let variantHead = 10
+    /// A bit beside the standing.
+    static let hasVariants: UInt8 = 0x80
 
     /// Appends a block.
     ///
@@ -30,10 +35,30 @@ enum NameBlock {
         let start = bytes.count
         bytes.append(uint32: 0)
         bytes.append(UInt8(name.bytes.count))
-        bytes.append(content.records.standing.rawValue)
+        let variants = content.records.variants
+        bytes.append(content.records.standing.rawValue | (variants.isEmpty ? 0 : hasVariants))
         bytes.append(uint16: UInt16(content.records.sets.count))
         bytes += name.bytes
-        for set in content.records.sets {
+        append(content.records.sets, image: image, to: &bytes)
+        for variant in variants {
+            bytes.append(uint32: UInt32(truncatingIfNeeded: variant.scope))
+            bytes.append(uint32: UInt32(variant.scope >> 32))
+            bytes.append(uint16: UInt16(variant.sets.count))
+            append(variant.sets, image: image, to: &bytes)
+        }
+        if !variants.isEmpty { bytes += repeatElement(0, count: 8) }
+        for source in content.sources { bytes.append(uint32: source) }
+        bytes.append(uint32: content.childCount)
+        bytes.append(uint32: UInt32(content.sources.count))
+        bytes.set(uint32: UInt32(bytes.count - start), at: start)
+    }
+
+    private static func append(
+        _ sets: [RecordSet],
+        image: (RecordSet) -> [UInt8],
+        to bytes: inout [UInt8]
+    ) {
+        for set in sets {
             bytes.append(uint16: set.type.code)
             let image = image(set)
             if set.type == .cname || set.type == .dname, case .name(let target)? = set.data.first {
@@ -48,10 +73,6 @@ enum NameBlock {
             }
             bytes += image
         }
-        for source in content.sources { bytes.append(uint32: source) }
-        bytes.append(uint32: content.childCount)
-        bytes.append(uint32: UInt32(content.sources.count))
-        bytes.set(uint32: UInt32(bytes.count - start), at: start)
     }
 
     /// The content of a block besides the name.

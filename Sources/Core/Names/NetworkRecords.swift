@@ -11,10 +11,59 @@ package import Base
 package struct NetworkRecords {
     private let network: DomainName
     private let policy: NamePolicy
+    private let directory: ServiceDirectory
 
-    package init(network: DomainName, policy: NamePolicy) {
+    package init(
+        network: DomainName,
+        policy: NamePolicy,
+        directory: ServiceDirectory = ServiceDirectory()
+    ) {
         self.network = network
         self.policy = policy
+        self.directory = directory
+    }
+
+    // MARK: Services
+
+    /// Whether a declared service has the name.
+    func declares(_ name: DomainName) -> Bool { !directory.services(with: name).isEmpty }
+
+    /// Whether another service has taken over the name of the endpoint's.
+    package func overrules(_ endpoint: Endpoint, _ settlement: ServiceSettlement) -> Bool {
+        endpoint.service != nil && service(of: endpoint, settlement) == nil
+    }
+
+    /// The service of an endpoint as it is now; nil if another one has its name.
+    private func service(
+        of endpoint: Endpoint,
+        _ settlement: ServiceSettlement
+    ) -> ServiceMembership? {
+        guard var service = endpoint.service else { return nil }
+        guard let declared = directory.service(named: service.name) else {
+            return settlement.overrules(endpoint) ? nil : service
+        }
+        guard service.id.map({ $0 == declared.id }) ?? (service.vip4 == declared.vip) else {
+            return nil
+        }
+        service.vip4 = declared.vip
+        return service
+    }
+
+    /// The virtual address of a service, and the tasks that its connections may go to.
+    func balance(
+        of name: DomainName,
+        from endpoints: [Endpoint]
+    ) -> (vip: IPv4Address?, backends: [IPv4Address]) {
+        let settlement = ServiceSettlement(endpoints)
+        var vip = directory.service(named: name)?.vip
+        var candidates: [Candidate<IPv4Address>] = []
+        for endpoint in endpoints where endpoint.service?.name == name {
+            guard let service = service(of: endpoint, settlement) else { continue }
+            vip = service.vip4
+            guard let address = endpoint.ipv4, !endpoint.isStarting else { continue }
+            candidates.append(Candidate(value: address, condition: endpoint.condition))
+        }
+        return (vip, Self.best(candidates))
     }
 
     // MARK: The names of an endpoint
@@ -128,10 +177,65 @@ package struct NetworkRecords {
         from endpoints: some Collection<Endpoint>
     ) -> NameRecords {
         let owner = Owner(name)
-        var gathered = Gathered()
         let settlement = ServiceSettlement(endpoints)
+        let declared = directory.services(with: name)
+        var gathered = Gathered()
+        for service in declared { gather(service, for: owner, &gathered) }
         for endpoint in endpoints { gather(endpoint, for: owner, settlement, &gathered) }
-        return finished(gathered)
+        var records = finished(gathered)
+        if owner.service != nil { records.variants = peers(owner, endpoints, settlement) }
+        records.variants += stacks(owner, declared, endpoints, settlement)
+        return records
+    }
+
+    /// `tasks.SERVICE` for the tasks of each service of which some are still starting.
+    private func peers(
+        _ owner: Owner,
+        _ endpoints: some Collection<Endpoint>,
+        _ settlement: ServiceSettlement
+    ) -> [NameRecords.Variant] {
+        let starting = endpoints.filter { $0.condition == .starting }
+        return Set(starting.compactMap { service(of: $0, settlement)?.id }).sorted().map { id in
+            var gathered = Gathered()
+            for var endpoint in endpoints where endpoint.service?.id == id {
+                endpoint.isStarting = false
+                gather(endpoint, for: owner, settlement, &gathered)
+            }
+            return NameRecords.Variant(scope: NameScopes.service(id), sets: finished(gathered).sets)
+        }
+    }
+
+    /// An alias for the tasks of each stack that has it: only that stack's services count.
+    private func stacks(
+        _ owner: Owner,
+        _ declared: [DeclaredService],
+        _ endpoints: some Collection<Endpoint>,
+        _ settlement: ServiceSettlement
+    ) -> [NameRecords.Variant] {
+        let name = owner.service ?? owner.name
+        let aliased = declared.filter { $0.stack != "" && $0.aliases.contains(name) }
+        return Set(aliased.map(\.stack)).sorted().map { stack in
+            var gathered = Gathered()
+            for service in aliased where service.stack == stack {
+                gather(service, for: owner, &gathered)
+                for endpoint in endpoints where endpoint.service?.id == service.id {
+                    gather(endpoint, for: owner, settlement, &gathered)
+                }
+            }
+            return NameRecords.Variant(
+                scope: NameScopes.stack(stack),
+                sets: finished(gathered).sets
+            )
+        }
+    }
+
+    private func gather(_ service: DeclaredService, for owner: Owner, _ gathered: inout Gathered) {
+        guard let vip = service.vip else { return }
+        if service.name == owner.name || service.aliases.contains(owner.name) {
+            gathered.add([.v4(vip)], .active, ttl: policy.vipTTL)
+        } else if owner.address != nil, let target = try? DomainName(service.name, under: network) {
+            gathered.pointers.append(target)
+        }
     }
 
     private func gather(
@@ -143,10 +247,11 @@ package struct NetworkRecords {
         let name = owner.name
         let condition = endpoint.condition
         let aliases = endpoint.aliases
-        let isOverruled = settlement.overrules(endpoint)
-        if isOverruled {
-            // Another binding of the service was chosen; only the task's own names remain.
-        } else if let service = endpoint.service {
+        let current = service(of: endpoint, settlement)
+        let hasOnlyOwnNames = endpoint.isStarting || (current == nil && endpoint.service != nil)
+        if hasOnlyOwnNames {
+            // It is not healthy yet, or another service has taken over the name.
+        } else if let service = current {
             if service.name == name || aliases.contains(name) {
                 let virtual = service.virtualAddresses
                 if virtual.isEmpty {
@@ -167,7 +272,7 @@ package struct NetworkRecords {
             gathered.add(endpoint.addresses, condition, ttl: policy.taskTTL)
         }
         if let address = owner.address { point(address, endpoint, &gathered) }
-        if owner.offer != nil, !isOverruled { offer(endpoint, owner, &gathered) }
+        if owner.offer != nil, !hasOnlyOwnNames { offer(endpoint, owner, &gathered) }
     }
 
     /// Compares without creating a name from the id.

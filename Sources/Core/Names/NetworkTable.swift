@@ -31,6 +31,8 @@ package final class NetworkTable: Sendable {
         package let underSuffixOnly: Bool
         /// Whether other servers have the records that the name lacks here.
         let isDelegated: Bool
+        /// Whether some clients get other records.
+        var hasVariants = false
     }
 
     /// An empty table.
@@ -87,14 +89,42 @@ package final class NetworkTable: Sendable {
 
     @inline(__always)
     private static func found(_ bytes: [UInt8], at start: Int, _ shard: Int) -> Found {
-        let standing = bytes[start + 5]
+        let standing = bytes[start + 5] & ~NameBlock.hasVariants
         return Found(
             shard: shard,
             sets: start + NameBlock.nameStart + Int(bytes[start + 4]),
             setCount: Int(bytes.uint16(at: start + 6)),
             underSuffixOnly: standing == NameRecords.Standing.underSuffixOnly.rawValue,
-            isDelegated: standing == NameRecords.Standing.delegated.rawValue
+            isDelegated: standing == NameRecords.Standing.delegated.rawValue,
+            hasVariants: bytes[start + 5] & NameBlock.hasVariants != 0
         )
+    }
+
+    /// The records that a name has for a client's service or stack; nil if it has none of these.
+    ///
+    /// Complexity: O(variants); no allocation.
+    @inline(__always)
+    func variant(of found: Found, for scopes: NameScopes) -> Found? {
+        found.hasVariants ? Self.variant(of: found, for: scopes, shards[found.shard].bytes) : nil
+    }
+
+    private static func variant(of found: Found, for scopes: NameScopes, _ bytes: [UInt8]) -> Found?
+    {
+        var (at, count) = (found.sets, found.setCount)
+        while true {
+            for _ in 0..<count { at = SetPlace(bytes, shard: found.shard, at: at).end }
+            let scope = UInt64(bytes.uint32(at: at)) | UInt64(bytes.uint32(at: at + 4)) << 32
+            if scope == 0 { return nil }
+            (at, count) = (at + NameBlock.variantHead, Int(bytes.uint16(at: at + 8)))
+            guard scopes.contains(scope) else { continue }
+            return Found(
+                shard: found.shard,
+                sets: at,
+                setCount: count,
+                underSuffixOnly: false,
+                isDelegated: false
+            )
+        }
     }
 
     /// Looks up the key from label `label` on, or the wildcard directly below that name.

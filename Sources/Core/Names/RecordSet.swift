@@ -71,6 +71,15 @@ package struct NameRecords: Hashable, Sendable {
     /// In ascending order of type.
     package private(set) var sets: [RecordSet]
     package let standing: Standing
+    /// Other records for the tasks of some services and stacks; those of services come first.
+    var variants: [Variant] = []
+
+    /// The records that a name has for the clients in one scope.
+    struct Variant: Hashable, Sendable {
+        /// One of `NameScopes`.
+        let scope: UInt64
+        let sets: [RecordSet]
+    }
 
     /// The questions for which a name exists.
     package enum Standing: UInt8, Sendable {
@@ -90,6 +99,11 @@ package struct NameRecords: Hashable, Sendable {
 
     /// Whether it has records and is not delegated.
     var isOwn: Bool { standing == .whole && !sets.isEmpty }
+
+    /// The sets that a sandbox gets.
+    package func sets(for view: View) -> [RecordSet] {
+        variants.first { view.scopes.contains($0.scope) }?.sets ?? sets
+    }
 
     /// The same name with more sets; records of an existing type are merged.
     package func adding(_ more: [RecordSet]) -> NameRecords {

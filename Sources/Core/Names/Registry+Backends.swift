@@ -5,23 +5,30 @@ extension Registry {
     /// The virtual addresses of a network's services, each with the tasks that a connection may go
     /// to.
     ///
-    /// These are the addresses that `tasks.SERVICE` resolves to.
+    /// A service without a healthy task has none.
     package func backends(in network: DomainName) -> [IPv4Address: [IPv4Address]] {
         var backends: [IPv4Address: [IPv4Address]] = [:]
-        var seen: Set<DomainName> = []
-        for endpoint in allEndpoints(in: network) {
-            guard let service = endpoint.service, service.vip4 != nil,
-                seen.insert(service.name).inserted,
-                let virtual = addresses(of: service.name, in: network).first
-            else { continue }
-            backends[virtual] = self.backends(of: service.name, in: network)
+        let served = networks[network]?.served.keys.sorted() ?? []
+        let directory = directory(of: network)
+        // Declared ones come last: the address of a removed service may be theirs by now.
+        let removed = served.filter { directory.service(named: $0) == nil }
+        for name in removed + directory.services.map(\.name) {
+            let (vip, tasks) = balance(of: name, in: network)
+            if let vip { backends[vip] = tasks }
         }
         return backends
     }
 
     /// The tasks of a service that a connection to its virtual address may go to.
     package func backends(of service: DomainName, in network: DomainName) -> [IPv4Address] {
-        SpecialNames.tasks(of: service).map { addresses(of: $0, in: network) } ?? []
+        balance(of: service, in: network).backends
+    }
+
+    private func balance(
+        of service: DomainName,
+        in network: DomainName
+    ) -> (vip: IPv4Address?, backends: [IPv4Address]) {
+        derivation(of: network).balance(of: service, from: sources(of: service, in: network))
     }
 
     /// All tasks of the service with a virtual address, in order of id.
@@ -30,14 +37,7 @@ extension Registry {
             .filter { $0.service?.vip4 == virtual }
     }
 
-    private func addresses(of name: DomainName, in network: DomainName) -> [IPv4Address] {
-        let sets = records(of: name, in: network)?.sets ?? []
-        return sets.filter { $0.type == .a }.flatMap(\.data).compactMap { record in
-            if case .a(let address) = record { address } else { nil }
-        }
-    }
-
-    /// The addresses of a network's tasks that are being stopped or whose node is suspected.
+    /// The addresses of a network's tasks that start or stop, or whose node is suspected.
     package func drainedAddresses(in network: DomainName) -> Set<IPv4Address> {
         let drained = (networks[network]?.endpointPlaces ?? []).lazy.map { [endpoints] in
             endpoints[$0]

@@ -37,7 +37,8 @@ extension Registry {
                 throw .endpointExists(endpoint.id)
             }
             if endpoint.addresses.isEmpty { throw .noAddress(endpoint.id) }
-            if case .sandbox(let name) = endpoint.tie { _ = try sandbox(name) }
+            // The swarm's managers decide between tasks that disagree.
+            if case .sandbox(let name) = endpoint.tie, try sandbox(name).owner != nil { continue }
             guard let service = endpoint.service else { continue }
             let key = ServiceKey(network: endpoint.network, name: service.name)
             let known = modes[key] ?? virtualAddresses(of: key)

@@ -79,10 +79,15 @@ extension Registry {
         pendingCount = 0
     }
 
+    /// How the records of a network follow from its endpoints.
+    package func derivation(of network: DomainName) -> NetworkRecords {
+        NetworkRecords(network: network, policy: policy, directory: directory(of: network))
+    }
+
     func sources(_ network: DomainName, _ state: NetworkState) -> NameSources {
         NameSources(
             network: network,
-            records: NetworkRecords(network: network, policy: policy),
+            records: derivation(of: network),
             endpoints: endpoints,
             emptyServices: state.emptyServices,
             zone: zone,
@@ -208,7 +213,8 @@ extension Registry {
             isInternal: sandbox.isInternal,
             hasNdots: found.hasNdots,
             clients: clients,
-            resolverAddress: resolver
+            resolverAddress: resolver,
+            scopes: NameScopes(sandbox.owner)
         )
     }
 }

@@ -320,6 +320,7 @@ package struct Registry: ~Copyable {
         networks[network] = NetworkState(table: tables.insert(table))
         // Its records in zone files become names of the network at once.
         touch(zone.names(under: network), of: network, &effect)
+        touch(directory(of: network).services.flatMap(\.names), of: network, &effect)
     }
 
     /// Detaches from a network that nothing needs; returns whether it did.

@@ -54,6 +54,21 @@ package struct Sandbox: Hashable, Sendable {
     package var redirect = false
     package var files = ContainerFiles()
     package var origin: Origin = .command
+    /// Nil unless the container is a task of a swarm.
+    package var owner: Owner?
+
+    /// The service and the stack of a task, which decide on some of its answers.
+    package struct Owner: Hashable, Sendable {
+        /// The service's id.
+        package var service: String
+        /// Empty outside of stacks.
+        package var stack: String
+
+        package init(service: String, stack: String) {
+            self.service = service
+            self.stack = stack
+        }
+    }
 
     /// Files of a container that are adapted to its sandbox; paths are absolute.
     package struct ContainerFiles: Hashable, Sendable {

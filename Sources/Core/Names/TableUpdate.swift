@@ -11,15 +11,15 @@ struct NameSources {
 
     /// The records of a name, or nil when the name does not exist.
     ///
-    /// A name exists if endpoints give it records, if a service of that name existed recently, if
-    /// a zone file has it, or if a longer name exists (RFC 8020).
+    /// A name exists if endpoints give it records, if a service has it or had it recently, if a
+    /// zone file has it, or if a longer name exists (RFC 8020).
     func records(
         of name: DomainName,
         _ sources: [UInt32],
         _ childCount: UInt32
     ) -> NameRecords? {
         let fromFiles = zoneRecords(of: name)
-        if sources.isEmpty, fromFiles == nil, !isEmptyService(name) {
+        if sources.isEmpty, fromFiles == nil, !isEmptyService(name), !records.declares(name) {
             if childCount == 0 { return nil }
             let belongsToService = name.bytes.count > 1 && name.bytes[1] == UInt8(ascii: "_")
             return NameRecords(sets: [], standing: belongsToService ? .whole : .underSuffixOnly)

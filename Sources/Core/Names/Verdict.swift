@@ -158,15 +158,27 @@ extension View {
             return known ? .synthetic(.loopback(type)) : .noData(.resolver)
         }
         // Look up the whole name in each network, in priority order.
+        var first: (found: NetworkTable.Found, index: Int)?
         for index in networks.indices {
             let table = tables[networks[index].table]
             let found = table.find(key, labels: key.labelCount)
             trace.note(
                 .lookedUp(name: key.name, network: networks[index].name, found: found != nil)
             )
-            if let found, !found.underSuffixOnly {
+            guard let found, !found.underSuffixOnly else { continue }
+            if let own = table.variant(of: found, for: scopes) {
+                trace.note(.special("the records of the task's own service or stack win"))
+                return choose(own, in: table, .network(index), key, type, tables, &trace)
+            }
+            // A later network may have the name for the client's own stack.
+            if scopes.stack == 0 {
                 return choose(found, in: table, .network(index), key, type, tables, &trace)
             }
+            if first == nil { first = (found, index) }
+        }
+        if let (found, index) = first {
+            let table = tables[networks[index].table]
+            return choose(found, in: table, .network(index), key, type, tables, &trace)
         }
         if let verdict = underNetworkName(key, type, tables, &trace) { return verdict }
         return inZones(key, type, tables, &trace) ?? absent(key, type, tables, &trace)
@@ -197,7 +209,8 @@ extension View {
                 )
             )
             if let found {
-                return choose(found, in: table, .network(index), key, type, tables, &trace)
+                let own = table.variant(of: found, for: scopes) ?? found
+                return choose(own, in: table, .network(index), key, type, tables, &trace)
             }
             if labels == 1, isNameServerLabel(key) {
                 return resolverAddress.matches(type)

@@ -33,8 +33,7 @@ package final class View: Sendable {
     /// Whether zone files may answer for names that they do not contain.
     let hasZones: Bool
     package let profile: NamePolicy.Profile
-    /// Whether the profile is Docker's; stored because every question needs it.
-    let isDocker: Bool
+    var isDocker: Bool { profile == .docker }
     /// Seconds.
     package let negativeTTL: UInt32
     /// For names without local records.
@@ -49,6 +48,8 @@ package final class View: Sendable {
     package let clients: [CIDR]?
     /// The address of the resolver, and of `ns.NETWORK`.
     package let resolverAddress: IPAddress
+    let scopes: NameScopes
+
     package init(
         sandbox: String,
         networks: [Network],
@@ -60,8 +61,10 @@ package final class View: Sendable {
         isInternal: Bool,
         hasNdots: Bool,
         clients: [CIDR]?,
-        resolverAddress: IPAddress
+        resolverAddress: IPAddress,
+        scopes: NameScopes
     ) {
+        self.scopes = scopes
         self.sandbox = sandbox
         self.networks = networks
         suffixOrder = networks.indices.sorted {
@@ -70,7 +73,6 @@ package final class View: Sendable {
         self.zoneApexes = zoneApexes
         self.hasZones = hasZones
         profile = policy.profile
-        isDocker = policy.profile == .docker
         negativeTTL = policy.negativeTTL
         self.upstreams = upstreams
         self.domains = domains

@@ -175,25 +175,29 @@ struct SandboxSockets: Sendable {
         try? Program.run("nft", ["-f", "-"], input: "delete table ip waggle-dns\n")
     }
 
-    /// Rules for both directions, like Docker's, so that a flow keeps its port when its conntrack
-    /// entry is flushed.
+    /// Rules that rewrite the port of each packet, so that queries need no conntrack entries.
+    ///
+    /// They come before those of dockerd, whose own resolver stays reachable at a second address.
     private static func rules(port: UInt16) -> String {
-        """
-        table ip waggle-dns
-        delete table ip waggle-dns
-        table ip waggle-dns {
-          chain output {
-            type nat hook output priority -100;
-            ip daddr 127.0.0.11 udp dport 53 dnat to 127.0.0.11:\(port)
-            ip daddr 127.0.0.11 tcp dport 53 dnat to 127.0.0.11:\(port)
-          }
-          chain postrouting {
-            type nat hook postrouting priority 100;
-            ip saddr 127.0.0.11 udp sport \(port) snat to :53
-            ip saddr 127.0.0.11 tcp sport \(port) snat to :53
-          }
-        }
+        let (own, engine) = (ResolvConf.ownAddress, ResolvConf.engineAddress)
+        return """
+            table ip waggle-dns
+            delete table ip waggle-dns
+            table ip waggle-dns {
+              chain output {
+                type filter hook output priority -300;
+                ip daddr \(own) udp dport 53 notrack udp dport set \(port)
+                ip daddr \(own) tcp dport 53 notrack tcp dport set \(port)
+                ip saddr \(own) udp sport \(port) notrack udp sport set 53
+                ip saddr \(own) tcp sport \(port) notrack tcp sport set 53
+                ip daddr \(engine) meta l4proto { tcp, udp } th dport 53 ip daddr set \(own)
+              }
+              chain input {
+                type filter hook input priority 200;
+                ip saddr \(own) meta l4proto { tcp, udp } th sport 53 ct status dnat ip saddr set \(engine)
+              }
+            }
 
-        """
+            """
     }
 }

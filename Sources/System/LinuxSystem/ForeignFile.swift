@@ -153,6 +153,16 @@ package struct ForeignFile: ~Copyable {
         if ftruncate(file.raw, fresh.count) != 0 { throw .last("ftruncate \(place.path)") }
     }
 
+    /// Changes the text of a file that its owner writes anew after a crash; a missing one stays so.
+    package static func edit(_ place: Place, _ change: (String) -> String) throws(SystemError) {
+        guard let file = try open(place, before: { _ in }) else { return }
+        let old = try file.bytes()
+        let fresh = Array(change(String(decoding: old, as: UTF8.self)).utf8)
+        if fresh == old { return }
+        try DurableFile.write(fresh, to: file.file.raw, at: 0)
+        if ftruncate(file.file.raw, fresh.count) != 0 { throw .last("ftruncate \(place.path)") }
+    }
+
     /// Deletes the file made by `create`, or truncates it if its name now refers to another file.
     func remove() throws(SystemError) {
         try before("unlink")

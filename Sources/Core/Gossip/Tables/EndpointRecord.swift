@@ -33,6 +33,11 @@ package struct EndpointRecord: Hashable, Sendable {
         }
     }
 
+    private struct Marks: Hashable, Sendable {
+        var isDisabled = false
+        var isStarting = false
+    }
+
     /// Field 1, which every record has.
     package var name: [UInt8]
     /// Field 2.
@@ -49,8 +54,7 @@ package struct EndpointRecord: Hashable, Sendable {
     package var aliases: [[UInt8]] = []
     /// Field 8: aliases of this task alone.
     package var taskAliases: [[UInt8]] = []
-    /// Field 9: the task is about to stop, or unhealthy.
-    package var isDisabled = false
+    private var marks = Marks()
     /// Field 100: addresses that do not fit into field 5, IPv6 as text.
     package var moreAddresses: [IPAddress] = []
     /// Field 101: the share of the load; 0: the same as others.
@@ -66,6 +70,21 @@ package struct EndpointRecord: Hashable, Sendable {
 
     package init(name: [UInt8]) {
         self.name = name
+    }
+
+    /// Field 9: the task is about to stop, or unhealthy.
+    package var isDisabled: Bool {
+        get { marks.isDisabled }
+        set { marks.isDisabled = newValue }
+    }
+
+    /// Field 109: the task is not healthy yet.
+    ///
+    /// Fields 2, 3 and 7 are then written as 106, 107 and 108, so that nodes without this field see
+    /// a container outside of services, and send it none of the service's connections.
+    package var isStarting: Bool {
+        get { marks.isStarting }
+        set { marks.isStarting = newValue }
     }
 }
 

@@ -71,6 +71,8 @@ package struct Discovery: Sendable {
     package internal(set) var counts = Counts()
     /// Nodes whose endpoints are used only as a last resort: suspect, probably failed, or dead.
     package internal(set) var degradedOwners: Set<NodeName> = []
+    /// The services that the swarm's managers have declared, by network.
+    var directories: [DomainName: ServiceDirectory] = [:]
     /// Places of remote endpoints by owner.
     var placesByOwner: [NodeName: Set<UInt32>] = [:]
 

@@ -35,6 +35,7 @@ extension Endpoint {
         }
         ports = record.ports.compactMap { Self.port($0) }
         drained = record.isDisabled
+        isStarting = record.isStarting
     }
 
     private static func name(_ bytes: [UInt8]) -> DomainName? {
@@ -106,6 +107,7 @@ extension EndpointRecord {
             Port(name: Array($0.name.utf8), Port.Transport($0.transport), target: UInt32($0.port))
         }
         isDisabled = endpoint.drained
+        isStarting = endpoint.isStarting
     }
 }
 

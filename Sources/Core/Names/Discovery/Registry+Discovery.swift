@@ -229,6 +229,7 @@ extension Registry {
             if let tasks = SpecialNames.tasks(of: service) { update.note(tasks, nil) }
         }
         for name in zone.names(under: network) { update.note(name, nil) }
+        for name in directory(of: network).services.flatMap(\.names) { update.note(name, nil) }
         let empty = NetworkTable(network: network, seed: seed)
         let fresh = empty.following(
             update.edits(to: empty, from: sources(network, state)),

@@ -342,7 +342,7 @@ package struct Forwarder: ~Copyable, Engine {
                 key,
                 exchange.question.selector,
                 reply,
-                secondsMax: upstream.isStub ? limits.stubSeconds : .max,
+                secondsMax: upstream.isInSandbox ? 0 : upstream.isStub ? limits.stubSeconds : .max,
                 at: now
             )
         }

@@ -32,6 +32,9 @@ package struct Upstream: Hashable, Comparable, Sendable {
     /// Whether it is a resolver on the same machine, which has its own cache.
     package var isStub: Bool { address.address.isLoopback }
 
+    /// Whether it runs in the sandbox itself, as dockerd's does, whose names change at any moment.
+    var isInSandbox: Bool { isStub && source != .host }
+
     /// Hashes the address only: upstreams that differ only in other fields are rare, and every
     /// question needs several hashes.
     package func hash(into hasher: inout Hasher) {

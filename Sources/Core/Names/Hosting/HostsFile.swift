@@ -37,6 +37,15 @@ package enum HostsFile {
         return text
     }
 
+    /// The file without the lines of these addresses.
+    package static func text(_ original: String, without addresses: [IPAddress]) -> String {
+        original.split(separator: "\n", omittingEmptySubsequences: false).filter { line in
+            IPAddress(String(line.prefix { !$0.isWhitespace })).map { !addresses.contains($0) }
+                ?? true
+        }
+        .joined(separator: "\n")
+    }
+
     private static let usual = """
         127.0.0.1\tlocalhost
         ::1\tlocalhost ip6-localhost ip6-loopback

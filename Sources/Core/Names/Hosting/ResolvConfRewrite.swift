@@ -129,3 +129,22 @@ package struct ResolvConfRewrite: Hashable, Sendable {
         String(path.map { $0.isNewline ? "?" : $0 })
     }
 }
+
+extension ResolvConf {
+    /// Where a sandbox with a redirect reaches the resolver that dockerd has in the same namespace.
+    package static let engineAddress = IPAddress.v4(IPv4Address(127, 0, 0, 12))
+
+    /// A file that an engine wrote, with the sandbox's resolver as its only server.
+    ///
+    /// As dockerd does for its own resolver, it adds `ndots:0` unless the file has a value.
+    package static func withOwnServer(_ text: String) -> String {
+        let old = ResolvConf(text)
+        var lines = ["nameserver \(ownAddress)"]
+        if !old.searchWords.isEmpty {
+            lines.append("search " + old.searchWords.joined(separator: " "))
+        }
+        let options = old.options + (old.ndots == nil ? ["ndots:0"] : [])
+        lines.append("options " + options.joined(separator: " "))
+        return (lines + old.otherLines).joined(separator: "\n") + "\n"
+    }
+}

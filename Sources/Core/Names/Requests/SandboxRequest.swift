@@ -29,6 +29,8 @@ package struct SandboxRequest: Hashable, Sendable {
     package var redirect: Bool
     /// The container's files to rewrite.
     package var files = Sandbox.ContainerFiles()
+    /// Only a swarm's tasks have this.
+    package var owner: Sandbox.Owner?
 
     package init(name: String, place: Place, networks: [String]) {
         self.name = name

@@ -25,11 +25,12 @@ extension EndpointRecord {
             switch field.number {
             case 4: firstVirtual = bytes.address(try field.range())
             case 5: first = bytes.address(try field.range())
-            case 1, 2, 3, 103, 105: try read(name: field, bytes)
+            case 1, 2, 3, 103, 105, 106, 107: try read(name: field, bytes)
             case 6, 102: try read(port: field, bytes)
-            case 7, 8: try read(alias: field, bytes)
+            case 7, 8, 108: try read(alias: field, bytes)
             case 100, 104: try read(address: field, bytes)
             case 9: isDisabled = try field.flag()
+            case 109: isStarting = try field.flag()
             case 101: weight = UInt32(clamping: try field.integer())
             default: continue
             }
@@ -62,8 +63,8 @@ extension EndpointRecord {
         let text = bytes.array(range)
         switch field.number {
         case 1: name = text
-        case 2: serviceName = text
-        case 3: serviceID = text
+        case 2, 106: serviceName = text
+        case 3, 107: serviceID = text
         case 103: zone = text
         default: containerID = text
         }
@@ -74,11 +75,11 @@ extension EndpointRecord {
         _ bytes: Span<UInt8>
     ) throws(TableFault) {
         let range = try field.range()
-        let known = field.number == 7 ? aliases.count : taskAliases.count
+        let known = field.number != 8 ? aliases.count : taskAliases.count
         guard !range.isEmpty, range.count <= TableLimits.recordNameBytesMax,
             known < TableLimits.recordNamesMax
         else { return }
-        if field.number == 7 {
+        if field.number != 8 {
             aliases.append(bytes.array(range))
         } else {
             taskAliases.append(bytes.array(range))
@@ -116,12 +117,12 @@ extension EndpointRecord {
     package var bytes: [UInt8] {
         var out: [UInt8] = []
         out.append(field: 1, bytes: name)
-        out.append(field: 2, bytes: serviceName)
-        out.append(field: 3, bytes: serviceID)
+        out.append(field: isStarting ? 106 : 2, bytes: serviceName)
+        out.append(field: isStarting ? 107 : 3, bytes: serviceID)
         out.append(field: 4, text: virtualAddress?.description ?? Self.noAddress)
         if let address { out.append(field: 5, text: address.description) }
         for port in ingressPorts { out.append(item: 6, bytes: port.bytes) }
-        for alias in aliases { out.append(item: 7, bytes: alias) }
+        for alias in aliases { out.append(item: isStarting ? 108 : 7, bytes: alias) }
         for alias in taskAliases { out.append(item: 8, bytes: alias) }
         out.append(field: 9, flag: isDisabled)
         for address in moreAddresses { out.append(field: 100, text: address.description) }
@@ -130,6 +131,7 @@ extension EndpointRecord {
         out.append(field: 103, bytes: zone)
         for address in moreVirtualAddresses { out.append(field: 104, text: address.description) }
         out.append(field: 105, bytes: containerID)
+        out.append(field: 109, flag: isStarting)
         return out
     }
 }

@@ -1,0 +1,78 @@
+package import Base
+
+/// A service on one network, as the swarm's managers know it.
+package struct DeclaredService: Hashable, Sendable {
+    package var id: String
+    package var name: DomainName
+    package var aliases: [DomainName] = []
+    /// Nil in DNSRR mode.
+    package var vip: IPv4Address?
+    /// Empty outside of stacks.
+    package var stack = ""
+
+    package init(id: String, name: DomainName) {
+        self.id = id
+        self.name = name
+    }
+
+    /// Every name that exists because of the service.
+    var names: [DomainName] {
+        let own = [name] + aliases
+        return own + own.compactMap(SpecialNames.tasks)
+            + [vip].compactMap { $0.map { ReverseName.name(of: .v4($0)) } }
+    }
+}
+
+/// The services of one network.
+///
+/// Gossip only tells of tasks. This gives a service its name before it has a task, and decides
+/// between tasks of an old and a new service of the same name.
+package struct ServiceDirectory: Sendable {
+    /// In the order in which they were declared.
+    let services: [DeclaredService]
+    private var placesByName: [DomainName: [Int]] = [:]
+
+    package init(_ services: [DeclaredService] = []) {
+        self.services = services
+        for (place, service) in services.enumerated() {
+            for name in service.names { placesByName[name, default: []].append(place) }
+        }
+    }
+
+    /// The services that have a name, also as an alias, `tasks.SERVICE` or a reverse name.
+    func services(with name: DomainName) -> [DeclaredService] {
+        placesByName.isEmpty ? [] : placesByName[name]?.map { services[$0] } ?? []
+    }
+
+    func service(named name: DomainName) -> DeclaredService? {
+        if placesByName.isEmpty { return nil }
+        return placesByName[name]?.first { services[$0].name == name }.map { services[$0] }
+    }
+}
+
+extension Registry {
+    package func directory(of network: DomainName) -> ServiceDirectory {
+        discovery.directories[network] ?? ServiceDirectory()
+    }
+
+    /// Replaces the services of all networks of the swarm; this attaches the node to none of them.
+    package mutating func declare(_ all: [DomainName: [DeclaredService]]) -> Effect {
+        var effect = Effect()
+        for network in Set(all.keys).union(discovery.directories.keys).sorted() {
+            let (old, new) = (directory(of: network).services, all[network] ?? [])
+            if old == new { continue }
+            discovery.directories[network] = new.isEmpty ? nil : ServiceDirectory(new)
+            if networks[network] == nil { continue }
+            let (before, after) = (Set(old), Set(new))
+            let changed = old.filter { !after.contains($0) } + new.filter { !before.contains($0) }
+            for service in changed {
+                touch(service.names, of: network, &effect)
+                // Its tasks may have aliases that the service has no more.
+                let names = sources(of: service.name, in: network).flatMap(\.aliases)
+                touch(names + names.compactMap(SpecialNames.tasks), of: network, &effect)
+            }
+        }
+        flush()
+        return effect
+    }
+}
