@@ -148,7 +148,7 @@ let package = Package(
         wire("RaftWire", ["Base", "Raft"]),
         wire("ClusterWire", ["Base", "Raft", "SwarmCore"]),
         wire("JSONWire", ["Base"]),
-        wire("DockerWire", ["Base", "JSONWire", "Node", "SwarmCore"]),
+        wire("DockerWire", ["Base", "JSONWire", "Node", "Overlay", "SwarmCore"]),
 
         // System: system calls and C. The only room with `unsafe`.
         .target(name: "CLinux", path: "Sources/System/CLinux"),
@@ -349,12 +349,12 @@ let package = Package(
         tests(
             "Agent",
             [
-                "Agent", "Base", "HTTPClient", "InProcess", "JSONWire", "SimulatedEngine",
-                "SwarmCore",
+                "Agent", "Base", "DockerWire", "HTTPClient", "InProcess", "JSONWire", "ModelSwarm",
+                "SimulatedEngine", "SwarmCore",
             ]
         ),
         tests("HTTPClient", ["HTTPClient", "InProcess", nioCore, nioPosix]),
-        tests("DockerWire", ["DockerWire", "JSONWire", "ModelSwarm", "Node", "SwarmCore"]),
+        tests("DockerWire", ["Base", "DockerWire", "JSONWire", "ModelSwarm", "Node", "Overlay", "SwarmCore"]),
         tests(
             "HTTPAPI",
             ["Base", "HTTPAPI", "HTTPClient", "InProcess", "JSONWire", "Names", nioCore, nioPosix]
@@ -484,6 +484,7 @@ if extras.contains("fuzz") {
         fuzz("TableMessageFuzz", ["Gossip", "GossipWire"]),
         fuzz("TableRecordFuzz", ["Gossip", "GossipWire"]),
         fuzz("TableStateFuzz", ["Gossip", "GossipWire"]),
+        fuzz("TemplateFuzz", ["SwarmCore"]),
         fuzz("TokenFuzz", ["SwarmCore"]),
         fuzz("ZoneFuzz", ["Base", "DNSWire", "LDNS"]),
     ]

@@ -102,12 +102,15 @@ struct ContainerFileTests {
     }
 
     @Test(
-        "what a template cannot do is refused by name",
+        "a mistake in a template is refused with the file's name",
         arguments: [
-            "{{if .Task.Slot}}", "{{secret \"other\"}}", "{{env \"A\" \"B\"}}", "{{env A}}",
+            ("{{if .Task.Slot}}", "{{if}} has no {{end}}"),
+            ("{{secret \"other\"}}", "secret target other not found"),
+            ("{{env \"A\" \"B\"}}", "wrong number of args for env: got 2"),
+            ("{{env A}}", "function \"A\" not defined"),
         ]
     )
-    func refusals(template: String) throws {
+    func refusals(template: String, reason: String) throws {
         let error = #expect(throws: (any Error).self) {
             try ContainerFile.all(
                 of: Self.task,
@@ -115,7 +118,7 @@ struct ContainerFileTests {
                 from: try Self.files(template)
             )
         }
-        let text = "page: the placeholder \(template) is not supported"
+        let text = "invalid template in page: \(reason)"
         #expect(error.map { "\($0)" } == text)
     }
 }

@@ -39,7 +39,7 @@ struct PodmanTests {
         #expect(
             binds == [
                 "/files/\(Self.hosts)192.0.2.7\ttill\n:/etc/hosts:ro,z",
-                "/files/search example\nnameserver 127.0.0.11\noptions ndots:0\n"
+                "/files/nameserver 127.0.0.11\nsearch example\n"
                     + ":/etc/resolv.conf:ro,z",
             ]
         )

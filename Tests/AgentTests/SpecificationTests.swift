@@ -48,7 +48,7 @@ struct SpecificationTests {
             #expect(own["NetworkMode"] == "none")
             #expect(own["Dns"] == ["127.0.0.11"])
             #expect(own["DnsSearch"] == ["example.org"])
-            #expect(own["ExtraHosts"] == ["web-1:10.0.1.5", "db:10.1.1.1", "db2:10.1.1.1"])
+            #expect(own["ExtraHosts"] == ["db:10.1.1.1", "db2:10.1.1.1"])
             #expect(own["Sysctls"] == ["net.core.somaxconn": "99"])
         }
     }
@@ -123,8 +123,8 @@ struct SpecificationTests {
                 },
             ]
             let errors = [
-                "the placeholder {{env \"A\"}} is not supported",
-                "the placeholder {{.Task.Foo}} is not supported",
+                "invalid template in hostname: function \"env\" not defined",
+                "invalid template in environment A: can't evaluate field Foo; there are ID, Name, Slot",
                 "the mount at /a has a type for other nodes",
             ]
             managers.add(tasks)

@@ -33,7 +33,7 @@ struct TaskFoldersTests {
 
         _ = try folders.write([file], for: two)
         let task = SwarmTask(id: two, meta: Meta(), template: Shared(TaskTemplate()))
-        try folders.removeAll(but: [task])
+        try folders.removeAll(but: [task.id])
         #expect(try FileManager.default.contentsOfDirectory(atPath: folders.path) == ["two"])
         try folders.remove(two)
         try folders.remove(two)

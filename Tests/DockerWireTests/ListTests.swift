@@ -161,16 +161,9 @@ struct ListTests {
         #expect(service?["VIP"]?.stringValue?.hasPrefix("10.") == true)
     }
 
-    @Test("containers that only hold a network are left out, and short names are the engine's")
+    @Test("a short name of a network is the engine's")
     func engineObjects() throws {
         var swarm = try testSwarm()
-        swarm.node.hiddenLabel = "hidden"
-        swarm.engine = { _ in
-            .json([["Id": "1", "Labels": ["hidden": ""]], ["Id": "2", "Labels": [:]]])
-        }
-        #expect(
-            try swarm.send("GET", "/containers/json?all=1").json == [["Id": "2", "Labels": [:]]]
-        )
         let body: JSONValue = ["Name": "shop", "Driver": "overlay"]
         let created = try swarm.send("POST", "/networks/create", body).json
         let id = try #require(created?["Id"]?.stringValue)

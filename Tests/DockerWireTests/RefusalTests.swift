@@ -10,12 +10,18 @@ struct RefusalTests {
         "what is not carried out yet is refused by name",
         arguments: [
             (
-                "--publish protocol=sctp",
+                "--publish protocol=sctp (ports: protocol)",
                 #"{"EndpointSpec":{"Ports":[{"TargetPort":80,"Protocol":"sctp"}]}}"#
             ),
-            ("--credential-spec", #"{"C":{"Privileges":{"CredentialSpec":{"File":"x"}}}}"#),
-            ("--isolation", #"{"C":{"Isolation":"process"}}"#),
-            ("--mount type=cluster", #"{"C":{"Mounts":[{"Type":"cluster","Target":"/a"}]}}"#),
+            (
+                "--credential-spec (credential_spec)",
+                #"{"C":{"Privileges":{"CredentialSpec":{"File":"x"}}}}"#
+            ),
+            ("--isolation (isolation)", #"{"C":{"Isolation":"process"}}"#),
+            (
+                "--mount type=cluster (volumes: type)",
+                #"{"C":{"Mounts":[{"Type":"cluster","Target":"/a"}]}}"#
+            ),
         ]
     )
     func unsupported(name: String, addition: String) throws {
@@ -41,7 +47,8 @@ struct RefusalTests {
         ]
         let reply = try swarm.send("POST", "/networks/create", body)
         #expect(
-            reply.json?["message"] == "not supported yet: --ipv6, --opt; leave it out"
+            reply.json?["message"]
+                == "not supported yet: --ipv6 (enable_ipv6), --opt (driver_opts); leave it out"
         )
     }
 

@@ -88,7 +88,7 @@ private struct NoNetworks: NodeHost, NodeNetworks {
     }
     func networks(of node: RunningNode) -> any NodeNetworks { self }
     func clear(_ node: NodeID?) {}
-    func run(with agent: Agent) {}
+    func run() {}
     func perform(_ job: NetworkUpkeep.Job) -> [OverlayProblem]? { nil }
     func release() {}
 }

@@ -34,7 +34,7 @@ package struct ActiveNode: ~Copyable {
         case storeStatuses([TaskStatusReport], Assignment)
         /// The orders for the following steps and jobs.
         case publish(NodeOrders)
-        /// Anything but a report.
+        /// Anything that is not for managers.
         case work(Work.Output)
         case network(NetworkUpkeep.Job)
         case look
@@ -276,18 +276,21 @@ package struct ActiveNode: ~Copyable {
         if hasOrders || report != nil { outputs.append(.publish(orders)) }
         if hasOrders { network.noteOrders() }
         for output in done.work { pass(output) }
+        for case .attach(let requests) in done.work { session.handle(.attached(requests), at: now) }
         if let report { session.handle(.report(report.number, report.statuses), at: now) }
         collect(at: now)
     }
 
     private mutating func pass(_ output: Work.Output) {
         switch output {
-        case .report: break
+        case .report, .attach: break
         case .begin(let id, let step, var task):
             // Managers do not send back what the node has reported, such as its container.
-            if let status = work?.status(of: id.task) { task?.status = status }
+            if task?.isAttachment == false, let status = work?.status(of: id.task) {
+                task?.status = status
+            }
             outputs.append(.work(.begin(id, step, task)))
-        case .list, .cancel: outputs.append(.work(output))
+        case .list, .cancel, .standalone: outputs.append(.work(output))
         }
     }
 }

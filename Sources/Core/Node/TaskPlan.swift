@@ -1,4 +1,4 @@
-import Base
+package import Base
 package import Names
 package import Overlay
 package import SwarmCore
@@ -7,36 +7,33 @@ package import SwarmCore
 ///
 /// The task's sandbox is named like its container, and its endpoints end with the sandbox.
 package struct TaskPlan: Sendable {
-    /// A container outside of services, whose task only has its addresses.
-    package struct Standalone: Sendable {
-        package var name: String
-        package var container: String
-        package var aliases: [String] = []
-        /// Name servers for names outside of the swarm.
-        package var servers: [String] = []
-        /// The names of the sysctls that the user has set.
-        package var sysctls: [String] = []
-        package var ports: [PortConfig] = []
-
-        package init(name: String, container: String) {
-            self.name = name
-            self.container = container
-        }
-    }
-
     /// The network of tasks that are on none.
     private static let loneNetwork = "bridge"
 
     private let task: SwarmTask
     private let assignment: Assignment
-    private let standalone: Standalone?
+    private let standalone: StandaloneContainer?
+    package let hostname: String
 
     /// Returns nil for a task that uses the machine's own network.
-    package init?(_ task: SwarmTask, in assignment: Assignment, standalone: Standalone? = nil) {
+    ///
+    /// `hostname`: with its template expanded.
+    package init?(_ task: SwarmTask, in assignment: Assignment, hostname: String) {
         if assignment.isOnHost(task) { return nil }
         self.task = task
         self.assignment = assignment
+        self.hostname = hostname
+        standalone = nil
+    }
+
+    /// The plan of a standalone container, with the addresses that it has been granted.
+    package init(_ standalone: StandaloneContainer, in assignment: Assignment) {
+        var task = SwarmTask(id: standalone.id, meta: Meta(), template: Shared(TaskTemplate()))
+        task.attachments = standalone.connections.compactMap(assignment.attachment)
+        self.task = task
+        self.assignment = assignment
         self.standalone = standalone
+        hostname = standalone.setup.hostname
     }
 
     /// The task of a sandbox that has its name from a plan.
@@ -45,15 +42,31 @@ package struct TaskPlan: Sendable {
     }
 
     private var spec: TaskSpec { task.template.value.spec }
-    private var sandboxName: String {
-        standalone.map { "\($0.name).\(task.id)" } ?? task.displayName
+    private var name: String {
+        guard let standalone else { return task.displayName }
+        let name = standalone.setup.name
+        return NameRule.isName(name) ? name : String(standalone.container.prefix(12))
+    }
+    private var sandboxName: String { standalone == nil ? name : "\(name).\(task.id)" }
+
+    /// The task's networks in Docker's order: by name, the internal ones last.
+    package var attachments: [(network: SwarmCore.Network, addresses: [InterfaceAddress])] {
+        var all: [(network: SwarmCore.Network, addresses: [InterfaceAddress])] = []
+        for place in task.attachments {
+            if let network = assignment.networks[place.network] {
+                all.append((network, place.addresses))
+            }
+        }
+        all.sort { $0.network.name < $1.network.name }
+        return all.filter { !$0.network.spec.isInternal }
+            + all.filter { $0.network.spec.isInternal }
     }
 
     // MARK: Interfaces
 
     /// The ports that lead to this task alone; the node chooses a number for those without one.
     package var hostPorts: [PortConfig] {
-        (standalone?.ports ?? task.template.value.endpoint.ports).filter { $0.mode == .host }
+        task.template.value.endpoint.ports.filter { $0.mode == .host }
             .map { port in
                 // An earlier attempt may have told managers of its choice.
                 let known = task.status.ports.first {
@@ -63,20 +76,22 @@ package struct TaskPlan: Sendable {
             }
     }
 
-    package var networks: [OverlayNetwork] {
-        task.attachments.compactMap {
-            assignment.networks[$0.network].flatMap { OverlayNetwork($0) }
+    package var networks: [OverlayNetwork] { attachments.compactMap { OverlayNetwork($0.network) } }
+
+    /// The task's claim to its host ports once it is healthy; a later task of its service wins.
+    package func portClaim(after others: [AttachedContainer]) -> PortClaim? {
+        task.service.map { service in
+            let ranks = others.compactMap(\.portClaim).filter { $0.service == "\(service)" }
+            return PortClaim(service: "\(service)", rank: (ranks.map(\.rank).max() ?? 0) + 1)
         }
     }
 
-    /// The container in the namespace of a process; `ports`: its host ports with their numbers.
-    package func container(pid: Int32, ports: [PortConfig]) -> AttachedContainer {
-        let legs: [ContainerLeg] = task.attachments.flatMap { attachment -> [ContainerLeg] in
-            guard assignment.networks[attachment.network] != nil,
-                let network = OverlayID("\(attachment.network)")
-            else { return [] }
-            return attachment.addresses.compactMap { InterfaceIP($0) }
-                .map { ContainerLeg(network: network, address: $0) }
+    /// The container in the namespace of a process; `ports`: a task's host ports with their numbers.
+    package func container(pid: Int32, ports: [PortConfig] = []) -> AttachedContainer {
+        let legs: [ContainerLeg] = attachments.flatMap { network, addresses -> [ContainerLeg] in
+            guard let id = OverlayID("\(network.id)") else { return [] }
+            return addresses.compactMap { InterfaceIP($0) }
+                .map { ContainerLeg(network: id, address: $0) }
         }
         var container = AttachedContainer(
             id: OverlayID(task.id),
@@ -84,7 +99,14 @@ package struct TaskPlan: Sendable {
             legs: legs
         )
         container.meshPorts = assignment.meshPorts(of: task)
-        container.sysctls = standalone?.sysctls ?? spec.container?.sysctls.entries.map(\.key) ?? []
+        container.sysctls = spec.container?.sysctls.entries.map(\.key) ?? []
+        container.portClaim = task.service.map {
+            PortClaim(service: "\($0)", rank: task.observed == .running ? 1 : 0)
+        }
+        if let setup = standalone?.setup {
+            (container.sysctls, container.hostPorts) = (setup.sysctls, setup.published)
+            container.engineNetworks = setup.engineNetworks
+        }
         for port in ports where port.mode == .host {
             container.hostPorts[port.onNode] = UInt16(clamping: port.target)
         }
@@ -95,9 +117,12 @@ package struct TaskPlan: Sendable {
 
     /// The networks whose names the task resolves; published ports have no names.
     private var namedNetworks: [SwarmCore.Network] {
-        task.attachments.compactMap { assignment.networks[$0.network] }.filter {
-            !$0.spec.isIngress
-        }
+        attachments.map(\.network).filter { !$0.spec.isIngress }
+    }
+
+    /// The addresses of its hostname in `/etc/hosts`.
+    package var ownAddresses: [IPAddress] {
+        attachments.filter { !$0.network.spec.isIngress }.flatMap(\.addresses).map(\.address)
     }
 
     /// The ids of those networks in gossip, by their names.
@@ -118,26 +143,45 @@ package struct TaskPlan: Sendable {
             place: .pid(Int(pid)),
             networks: domains.isEmpty ? [Self.loneNetwork] : domains
         )
-        request.isInternal = !named.isEmpty && named.allSatisfy { $0.spec.isInternal }
-        let servers = standalone?.servers ?? spec.container?.dns?.nameservers ?? []
-        request.upstreams = servers.compactMap { IPAddress($0) }.map { server in
+        // The container's own programs may need port 53.
+        request.redirect = true
+        request.owner = Sandbox.Owner(
+            service: "\(task.service ?? .none)",
+            stack: task.template.value.serviceAnnotations.stack
+        )
+        request.isInternal =
+            !named.isEmpty && named.allSatisfy { $0.spec.isInternal }
+            && standalone?.setup.engineNetworks ?? .absent == .absent
+        request.upstreams = upstreams
+        request.files.resolvConf = standalone?.setup.resolvConf
+        return request
+    }
+
+    private var upstreams: [UpstreamChoice] {
+        if standalone?.setup.hasEngineResolver == true {
+            let engine = SocketEndpoint(address: ResolvConf.engineAddress, port: 53)
+            return [UpstreamChoice(engine, fromSandbox: true)]
+        }
+        let servers = standalone?.setup.servers ?? spec.container?.dns?.nameservers ?? []
+        return servers.compactMap { IPAddress($0) }.map { server in
             UpstreamChoice(
                 SocketEndpoint(address: server, port: 53),
                 fromSandbox: !server.isLoopback
             )
         }
-        return request
     }
 
-    /// The task's names on each of its networks: its service's, `web.1` and `web.1.TASK`.
-    package var endpoints: [EndpointRequest] {
-        task.attachments.compactMap { attachment in
-            guard let network = assignment.networks[attachment.network], let domain = network.domain
-            else { return nil }
-            var endpoint = EndpointRequest(network: domain, name: standalone?.name ?? sandboxName)
+    /// The task's names on each of its networks: its hostname, `web.1`, `web.1.TASK`, and its
+    /// service's unless it `isStarting`.
+    package func endpoints(isStarting: Bool = false) -> [EndpointRequest] {
+        attachments.compactMap { network, addresses in
+            guard let domain = network.domain, !(isStarting && network.spec.isIngress) else {
+                return nil
+            }
+            var endpoint = EndpointRequest(network: domain, name: name)
             endpoint.id = "\(task.id).\(network.id)"
             endpoint.tie = .sandbox(sandboxName)
-            for address in attachment.addresses {
+            for address in addresses {
                 switch address.address {
                 case .v4(let own): endpoint.ip = own
                 case .v6(let own): endpoint.ip6 = own
@@ -145,12 +189,20 @@ package struct TaskPlan: Sendable {
             }
             let container = standalone?.container ?? task.status.container?.id ?? ""
             if NameRule.isContainerID(container) { endpoint.containerID = container }
+            var aliases = [hostname]
             if let standalone {
-                endpoint.taskAliases = standalone.aliases.filter {
-                    NameRule.isName($0) && $0 != standalone.name
+                let own = standalone.connections.filter {
+                    assignment.attachment(of: $0)?.network == network.id
                 }
+                aliases += own.flatMap(\.aliases)
             } else {
+                let service = task.template.value.serviceAnnotations.name
+                if task.slot > 0 { aliases.insert("\(service).\(task.slot)", at: 0) }
                 addService(to: &endpoint, on: network.id)
+            }
+            for alias in aliases
+            where NameRule.isName(alias) && alias != name && !endpoint.taskAliases.contains(alias) {
+                endpoint.taskAliases.append(alias)
             }
             return endpoint
         }
@@ -158,8 +210,8 @@ package struct TaskPlan: Sendable {
 
     private func addService(to endpoint: inout EndpointRequest, on network: SwarmCore.NetworkID) {
         let service = task.template.value.serviceAnnotations.name
-        if task.slot > 0 { endpoint.taskAliases = ["\(service).\(task.slot)"] }
-        let aliases = spec.networks.first { $0.target == "\(network)" }?.aliases ?? []
+        let aliases =
+            task.template.value.networks.first { $0.target == "\(network)" }?.aliases ?? []
         endpoint.aliases = aliases.filter { NameRule.isName($0) && $0 != service }
         guard NameRule.isName(service) else { return }
         endpoint.service = service
@@ -168,6 +220,29 @@ package struct TaskPlan: Sendable {
         for own in virtual where own.network == network {
             if case .v4(let address) = own.address.address { endpoint.vip = address }
         }
+    }
+}
+
+extension Assignment {
+    /// The services on the node's networks, for its resolvers.
+    package var declaredServices: [DomainName: [DeclaredService]] {
+        func domain(_ text: String?) -> DomainName? {
+            text.flatMap { NameRule.isName($0) ? try? DomainName($0) : nil }
+        }
+        var all: [DomainName: [DeclaredService]] = [:]
+        for (id, known) in names {
+            guard let network = domain(networks[id]?.domain) else { continue }
+            // Unordered: not these, which are in the order of their ids.
+            all[network] = known.services.compactMap { service in
+                guard let name = domain(service.name) else { return nil }
+                var declared = DeclaredService(id: "\(service.id)", name: name)
+                declared.aliases = service.aliases.compactMap(domain).filter { $0 != name }
+                declared.stack = service.stack
+                for case .v4(let vip) in service.virtualIPs.map(\.address) { declared.vip = vip }
+                return declared
+            }
+        }
+        return all
     }
 }
 

@@ -78,7 +78,9 @@ extension OverlayTables {
             if all.isEmpty { all = own } else { all.merge(own) { first, _ in first } }
         }
         let place = container.legs.firstIndex { $0.network == mesh?.network.id }
-        let leg = place.map { MeshLeg(interface: "eth\($0)", ports: container.meshPorts) }
+        let leg = place.map {
+            MeshLeg(interface: container.interface($0), ports: container.meshPorts)
+        }
         return Balance(.container(leg), services: all)
     }
 }

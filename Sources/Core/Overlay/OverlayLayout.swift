@@ -10,6 +10,8 @@ struct OverlayLayout {
         let port: String
         let bridge: String
         let mark: LegMark
+        /// The number in the name of its interface.
+        let number: Int
         let mtu: Int
         /// Whether the port exchanges no packets with other containers.
         let isIsolated: Bool
@@ -106,11 +108,12 @@ struct OverlayLayout {
                 bridge: Self.networkBridge,
                 mark: LegMark(
                     container: container.id,
-                    interface: "eth\(number)",
+                    interface: container.interface(number),
                     address: leg.address,
                     hardware: leg.hardware,
                     namespace: container.namespaceNumber
                 ),
+                number: container.numbers[number],
                 mtu: network.mtu(through: tunnel),
                 isIsolated: false,
                 routes: others.map { Route(destination: $0.subnet, router: own.address) }
@@ -125,7 +128,7 @@ struct OverlayLayout {
         let leavesNode =
             container.legs.isEmpty || !container.hostPorts.isEmpty
             || container.legs.contains { byID[$0.network]?.isInternal == false }
-        if let gateway, leavesNode {
+        if let gateway, leavesNode, container.engineNetworks != .routed {
             guard let address = egress?.take(for: container) else { throw .noEgressAddress }
             let planned = gatewayLeg(of: container, address, gateway)
             if leg(planned.port, in: .node) != nil { throw .addressTaken(address) }
@@ -149,11 +152,12 @@ struct OverlayLayout {
             bridge: GatewayBridge.name,
             mark: LegMark(
                 container: container.id,
-                interface: "eth\(container.legs.count)",
+                interface: container.interface(container.legs.count),
                 address: address,
                 hardware: HardwareAddress(of: address.address),
                 namespace: container.namespaceNumber
             ),
+            number: container.numbers[container.legs.count],
             mtu: gateway.mtu,
             isIsolated: container.id != .mesh
                 && (container.hostPorts.isEmpty || !isFilteringBridges),

@@ -289,7 +289,7 @@ package struct OverlayPlan: Sendable {
             actions.append(
                 .addLeg(
                     interface: leg.mark.interface,
-                    index: Self.firstIndex + (legs.firstIndex(of: leg) ?? 0),
+                    index: Self.firstIndex + leg.number,
                     hardware: leg.mark.hardware,
                     mtu: leg.mtu,
                     port: leg.port,

@@ -23,3 +23,17 @@ extension OverlayTables {
         }
     }
 }
+
+extension OverlayTables {
+    /// A host port of a container that is published for another container or by the mesh.
+    package func portInUse(of container: AttachedContainer) -> NodePort? {
+        let others = containers.filter { other in
+            other.id != container.id && !other.hasEnded
+                && (other.portClaim == nil
+                    || other.portClaim?.service != container.portClaim?.service)
+        }
+        return container.hostPorts.keys.sorted().first { port in
+            ports[port] != nil || others.contains { $0.hostPorts[port] != nil }
+        }
+    }
+}

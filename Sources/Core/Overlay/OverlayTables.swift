@@ -133,8 +133,12 @@ package struct AttachedContainer: Hashable, Sendable {
     package var namespace: NamespacePath
     /// The namespace's number, which the data plane looks up before each plan.
     package var namespaceNumber: UInt64
-    /// The legs `eth0`, `eth1` and so on; the leg on the gateway bridge comes after them.
     package let legs: [ContainerLeg]
+    /// The number in the name of each leg's interface, and last that of the one on the gateway bridge.
+    private(set) var numbers: [Int]
+    package var engineNetworks = EngineNetworks.absent
+    /// Who gets a host port that two tasks of one service have during an update.
+    package var portClaim: PortClaim?
     /// The container's address on the gateway bridge; nil if any free one will do.
     package var egress: IPv4Address?
     /// The container's ports behind ports of the mesh, by the published ones.
@@ -162,6 +166,69 @@ package struct AttachedContainer: Hashable, Sendable {
         self.namespaceNumber = namespaceNumber
         self.legs = legs
         self.egress = egress
+        numbers = Array(0...legs.count)
+    }
+
+    /// The name of a leg's interface; the place after the last leg is that on the gateway bridge.
+    ///
+    /// dockerd fails if the name that it wants for an interface of its own is in use.
+    func interface(_ place: Int) -> String {
+        "\(engineNetworks == .absent ? "eth" : "swarm")\(numbers[place])"
+    }
+
+    /// Keeps the names of the interfaces that the container has; new ones get the lowest free names.
+    ///
+    /// `known`: their numbers by address, and under nil that of the one on the gateway bridge.
+    private mutating func keep(numbers known: [InterfaceIP?: Int]) {
+        let kept = legs.map { known[$0.address] } + [known[nil]]
+        var free = (0...).lazy.filter { !kept.contains($0) }.makeIterator()
+        numbers = kept.map { $0 ?? free.next() ?? 0 }
+    }
+
+    /// Keeps the names of the interfaces that the container had before a change of its networks.
+    package mutating func keepInterfaces(of old: AttachedContainer) {
+        if old.hasEnded { return }
+        let addresses: [InterfaceIP?] = old.legs.map(\.address) + [nil]
+        keep(numbers: Dictionary(zip(addresses, old.numbers)) { first, _ in first })
+    }
+
+    /// Keeps the names that the kernel shows; an earlier version had another order.
+    package mutating func keepInterfaces(in view: KernelView) {
+        func number(_ device: NetworkDevice?) -> Int? {
+            guard let mark = device.flatMap({ LegMark($0.mark) }), mark.container == id else {
+                return nil
+            }
+            return Int(mark.interface.drop { !$0.isNumber })
+        }
+        var known: [InterfaceIP?: Int] = [:]
+        for leg in legs {
+            let port = OverlayLayout.port(OverlayLayout.networkPort, leg.address.address)
+            known[leg.address] = number(view.device(port, in: .network(leg.network)))
+        }
+        // Unordered: a minimum has no order.
+        known[nil] = view.node.values.compactMap(number).min()
+        keep(numbers: known)
+    }
+}
+
+/// What a container has of the engine's own networks, beside those of the swarm.
+package enum EngineNetworks: String, Hashable, Sendable {
+    case absent
+    /// Only internal ones.
+    case closed
+    /// One that has the container's default route and its published ports.
+    case routed
+}
+
+/// A task's claim to its host ports; the highest rank of a service has them.
+package struct PortClaim: Hashable, Sendable {
+    package let service: String
+    /// 0 while the task is not healthy.
+    package var rank: Int64
+
+    package init(service: String, rank: Int64) {
+        self.service = service
+        self.rank = rank
     }
 }
 

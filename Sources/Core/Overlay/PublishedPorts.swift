@@ -12,16 +12,23 @@ package struct NodePort: Hashable, Comparable, Sendable, CustomStringConvertible
 
     package let transport: Transport
     package let number: UInt16
+    /// The only address of the node at which it answers; nil for all that have published ports.
+    package let address: IPv4Address?
 
-    package init(_ transport: Transport, _ number: UInt16) {
+    package init(_ transport: Transport, _ number: UInt16, at address: IPv4Address? = nil) {
+        self.address = address
         self.transport = transport
         self.number = number
     }
 
-    package var description: String { "\(number)/\(transport.rawValue)" }
+    package var description: String {
+        "\(address.map { "\($0):" } ?? "")\(number)/\(transport.rawValue)"
+    }
 
     package static func < (left: NodePort, right: NodePort) -> Bool {
-        (left.number, left.transport) < (right.number, right.transport)
+        (left.number, left.transport, left.address?.value ?? 0) < (
+            right.number, right.transport, right.address?.value ?? 0
+        )
     }
 }
 
@@ -87,6 +94,7 @@ extension OverlayLayout {
     /// The ports that the mesh and containers answer; nil if there are none.
     func publishedPorts(_ tables: OverlayTables) -> PublishedPorts? {
         var targets: [NodePort: PortTarget] = [:]
+        var ranks: [NodePort: Int64] = [:]
         for (container, legs) in containers {
             guard let leg = legs.last, leg.place == .node else { continue }
             let address = leg.mark.address.address
@@ -94,9 +102,10 @@ extension OverlayLayout {
                 // Unordered: each port has one target.
                 for port in tables.ports.keys { targets[port] = PortTarget(address, port.number) }
             }
+            let rank = container.hasEnded ? -1 : container.portClaim?.rank ?? 0
             // Unordered: as above.
-            for (port, target) in container.hostPorts {
-                targets[port] = PortTarget(address, target)
+            for (port, target) in container.hostPorts where ranks[port] ?? .min < rank {
+                (targets[port], ranks[port]) = (PortTarget(address, target), rank)
             }
         }
         guard let gateway = tables.gateway, !targets.isEmpty else { return nil }

@@ -56,7 +56,7 @@ package struct Daemon: Sendable {
         do {
             // A member of a swarm gossips once the swarm has told its networks' ids.
             if !isMember { try await gossip.begin() }
-            swarm = try self.swarm(engine, loop, gossip, logger)
+            swarm = try self.swarm(engine, besides: sockets.paths, loop, gossip, logger)
         } catch {
             loop.stop()
             throw error
@@ -148,6 +148,7 @@ package struct Daemon: Sendable {
 
     private func swarm(
         _ engineSocket: String?,
+        besides ownSockets: [String],
         _ loop: ControlLoop,
         _ gossip: GossipControl,
         _ logger: Logger
@@ -169,6 +170,8 @@ package struct Daemon: Sendable {
             overlay: overlay,
             folder: settings.folder,
             runtimeDirectory: configuration.runtimeDirectory,
+            machine: settings.machine,
+            socket: MountedSocket(engine: engineSocket, own: ownSockets),
             logger: logger
         )
         let host = SwarmHost(around, conflicts: conflicts, runsTasks: engineSocket != nil)

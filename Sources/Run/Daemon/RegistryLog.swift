@@ -137,6 +137,8 @@ struct RegistryLog: ~Copyable {
                 record["startTime"] = .integer(startTime)
                 record["inode"] = .integer(inode)
             }
+            record["service"] = sandbox.owner.map { .string($0.service) }
+            record["stack"] = sandbox.owner.map { .string($0.stack) }
             return record
         case .removeSandbox(let name):
             return ["op": "removeSandbox", "name": .string(name)]
@@ -165,6 +167,7 @@ struct RegistryLog: ~Copyable {
     private static func item(_ endpoint: Endpoint) -> JSONValue {
         var item: JSONValue = ["endpoint": RequestMapping.request(endpoint).json]
         if endpoint.drained { item["drained"] = true }
+        if endpoint.isStarting { item["starting"] = true }
         if case .process(_, let startTime) = endpoint.tie {
             item["startTime"] = .integer(startTime)
         }
@@ -210,7 +213,10 @@ struct RegistryLog: ~Copyable {
     }
 
     private static func sandbox(_ record: JSONValue) throws -> Sandbox {
-        let request = try SandboxRequest(record["value"] ?? .null)
+        var request = try SandboxRequest(record["value"] ?? .null)
+        request.owner = record["service"]?.stringValue.map {
+            Sandbox.Owner(service: $0, stack: record["stack"]?.stringValue ?? "")
+        }
         let place: Sandbox.Place
         switch request.place {
         case .netns(let path): place = .namespace(path: path)
@@ -240,6 +246,7 @@ struct RegistryLog: ~Copyable {
             at: now
         )
         endpoint.drained = item["drained"] == .bool(true)
+        endpoint.isStarting = item["starting"] == .bool(true)
         return endpoint
     }
 }

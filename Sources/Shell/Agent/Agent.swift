@@ -30,6 +30,8 @@ package final class Agent: Sendable {
     /// Between two questions for the engine's plugins and labels.
     private static let describePeriod = Duration.seconds(15)
 
+    package let pauses = PauseContainers()
+    private let hooks: AgentHooks
     private let http: HTTPClient
     private let node: AgentNode
     private let shared: Mutex<Shared>
@@ -47,7 +49,15 @@ package final class Agent: Sendable {
         self.node = node
         self.post = post
         shared = Mutex(Shared(status: Status(socket: socketPath)))
-        steps = AgentSteps(node, hooks, post: post)
+        self.hooks = hooks
+        steps = AgentSteps(node, hooks) { [pauses] input in
+            if case .listed(_, let containers) = input {
+                for pause in containers where pause.role == .network {
+                    pauses.note(pause.id, of: pause.task)
+                }
+            }
+            post(input)
+        }
     }
 
     // MARK: For the daemon
@@ -58,7 +68,10 @@ package final class Agent: Sendable {
     package var engine: EngineClient? { shared.withLock { $0.engine } }
 
     /// Begins or cancels what `Work` asks for; its reports are for the caller.
-    package func perform(_ output: Work.Output) { steps.perform(output) }
+    package func perform(_ output: Work.Output) {
+        if case .standalone(let id, let report) = output { return hooks.settled(id, report) }
+        steps.perform(output)
+    }
 
     /// Opens the log of a task that has a container on this node.
     package func log(
@@ -100,6 +113,7 @@ package final class Agent: Sendable {
         let engine = try await EngineClient.connect(http, node)
         try await engine.importPauseImage()
         var events = try await EngineEvents(engine, node.id)
+        try await hooks.connected(engine)
         shared.withLock { shared in
             shared.engine = engine
             shared.status.description = engine.description
@@ -110,8 +124,8 @@ package final class Agent: Sendable {
         post(.connected)
         let describing = Task { await describe(by: engine) }
         defer { describing.cancel() }
-        while let event = try await events.next() {
-            guard let input = try await input(event, engine) else { continue }
+        while let event = try await events.next(noting: pauses) {
+            let input = try await input(event, engine)
             if case .seen(let container, nil) = input { steps.forget(container.id) }
             post(input)
         }
@@ -130,14 +144,15 @@ package final class Agent: Sendable {
     private func input(
         _ event: EngineEvents.Event,
         _ engine: EngineClient
-    ) async throws(EngineFault) -> Work.Input? {
-        let container = event.container
-        switch event.change {
-        case .created: return .appeared(container)
-        case .exited(let code, let cause):
-            return .seen(container, .exited(code: code, cause: cause))
-        case .removed: return .seen(container, nil)
-        case .unclear: return .seen(container, try await engine.inspect(container.id)?.state)
+    ) async throws(EngineFault) -> Work.Input {
+        switch event {
+        case .other(let id): .touched(container: id)
+        case .task(let container, .created): .appeared(container)
+        case .task(let container, .exited(let code, let cause)):
+            .seen(container, .exited(code: code, cause: cause))
+        case .task(let container, .removed): .seen(container, nil)
+        case .task(let container, .unclear):
+            .seen(container, try await engine.inspect(container.id)?.state)
         }
     }
 

@@ -1,3 +1,4 @@
+package import JSONWire
 package import SwarmCore
 
 /// What the daemon does for tasks outside of the container engine.
@@ -34,6 +35,14 @@ package struct AgentHooks: Sendable {
     package var unwire: @Sendable (TaskID) async throws -> Void
     /// Tells the operator of something that does not make a task fail.
     package var warn: @Sendable (String) -> Void = { _ in }
+    /// Changes the body that creates the task's container, for mounts of Docker's socket.
+    package var adjust: @Sendable (JSONValue, SwarmTask) -> JSONValue = { body, _ in body }
+    /// Gives the task's own names to its networks, just before its container starts.
+    package var introduce: @Sendable (SwarmTask) async throws -> Void = { _ in }
+    /// The engine has answered; `Work` learns of that afterwards.
+    package var connected: @Sendable (EngineClient) async throws -> Void = { _ in }
+    /// Passes on what has become of a standalone container.
+    package var settled: @Sendable (TaskID, StandaloneReport) -> Void = { _, _ in }
 
     package init(
         isOnHost: @escaping @Sendable (SwarmTask) -> Bool = { _ in false },

@@ -11,16 +11,21 @@ package struct AgentNode: Hashable, Sendable {
         self.hostname = hostname
         self.platform = platform
     }
-}
 
-/// The labels of a task's containers.
-package enum ContainerLabel {
-    package static let node = "com.docker.swarm.node.id"
-    package static let service = "com.docker.swarm.service.id"
-    package static let serviceName = "com.docker.swarm.service.name"
-    package static let isTask = "com.docker.swarm.task"
-    package static let task = "com.docker.swarm.task.id"
-    package static let taskName = "com.docker.swarm.task.name"
-    /// Only on containers that hold a network namespace; lists for users leave them out.
-    package static let network = "waggle.network-container"
+    /// What the templates of a task see; Docker has the kernel's name of the architecture there.
+    func context(of task: SwarmTask) -> TemplateContext {
+        var platform = platform
+        let names = ["amd64": "x86_64", "arm64": "aarch64"]
+        platform.architecture = names[platform.architecture] ?? platform.architecture
+        return TemplateContext(task, on: id, hostname: hostname, platform: platform)
+    }
+
+    /// The hostname of a task's container on this node.
+    package func hostname(of task: SwarmTask) -> String {
+        var spec = ContainerSpec()
+        spec.hostname = task.template.value.spec.container?.hostname ?? ""
+        // A task with a mistake there is rejected.
+        let name = spec.hostname == "" ? "" : (try? context(of: task).expand(spec))?.hostname ?? ""
+        return name == "" ? task.defaultHostname : name
+    }
 }

@@ -15,8 +15,8 @@ struct ContainerBody {
     static let resolver = "127.0.0.11"
 
     let task: SwarmTask
+    /// With its templates expanded.
     let spec: ContainerSpec
-    private let text: TemplateText
     private let node: AgentNode
 
     /// Throws: `Refusal` if the task asks for something that this node cannot do.
@@ -24,43 +24,39 @@ struct ContainerBody {
         guard let spec = task.template.value.spec.container else {
             throw Refusal(description: "this node runs containers only")
         }
+        do {
+            self.spec = try node.context(of: task).expand(spec)
+        } catch {
+            throw Refusal(description: "\(error)")
+        }
         self.task = task
-        self.spec = spec
         self.node = node
-        text = TemplateText(task: task, node: node)
     }
 
     // MARK: The network container
 
     /// `isOnHost`: the container has the machine's network, name and resolvers.
-    func networkContainer(onHost isOnHost: Bool = false) throws(Refusal) -> JSONValue {
-        let hostname =
-            spec.hostname.isEmpty ? "\(task.id)".prefix(12) : try expand(spec.hostname)[...]
-        // The host's own name has to resolve, at the task's first address.
-        let own = task.attachments.lazy.flatMap(\.addresses).first.map {
-            "\(hostname):\($0.address)"
-        }
+    ///
+    /// The node adds the task's own addresses to its `/etc/hosts`, and `ndots` to its resolv.conf.
+    func networkContainer(onHost isOnHost: Bool = false) -> JSONValue {
+        let hostname = spec.hostname.isEmpty && !isOnHost ? task.defaultHostname : spec.hostname
         let dns = spec.dns ?? DNSConfig()
         var host: JSONValue = [
-            "NetworkMode": "none",
+            "NetworkMode": isOnHost ? "host" : "none",
             "RestartPolicy": ["Name": "no"],
-            "Dns": [.string(Self.resolver)],
+            "Dns": .strings(isOnHost ? dns.nameservers : [Self.resolver]),
             "DnsSearch": .strings(dns.search),
-            "DnsOptions": .strings(dns.options.isEmpty ? ["ndots:0"] : dns.options),
-            "ExtraHosts": .strings((own.map { [$0] } ?? []) + spec.hosts.flatMap(Self.extraHosts)),
+            "DnsOptions": .strings(dns.options),
+            "ExtraHosts": .strings(spec.extraHosts),
             "LogConfig": ["Type": "none"],
         ]
         host["Sysctls"] = sysctls { $0.hasPrefix("net.") }
-        if isOnHost {
-            host["NetworkMode"] = "host"
-            for key in ["Dns", "DnsSearch", "DnsOptions"] { host[key] = nil }
-        }
         return [
             // On the host's network it holds nothing that a stopping task needs.
             "StopSignal": isOnHost ? "SIGKILL" : "SIGTERM",
             "Image": .string(PauseImage.name),
             "Entrypoint": [.string(PauseImage.path)],
-            "Hostname": .string(isOnHost && spec.hostname.isEmpty ? "" : String(hostname)),
+            "Hostname": .string(hostname),
             "Labels": [
                 ContainerLabel.node: .string("\(node.id)"),
                 ContainerLabel.task: .string("\(task.id)"),
@@ -70,23 +66,15 @@ struct ContainerBody {
         ]
     }
 
-    /// From `ADDRESS NAME…`, as in `/etc/hosts`, to the engine's `NAME:ADDRESS`.
-    private static func extraHosts(_ line: String) -> [String] {
-        let words = line.split(whereSeparator: \.isWhitespace)
-        return words.dropFirst().map { "\($0):\(words[0])" }
-    }
-
     // MARK: The task's container
 
     /// `files`: mounts beside those of the specification.
     func taskContainer(in network: String, _ files: [Mount]) throws(Refusal) -> JSONValue {
-        var environment: [JSONValue] = []
-        for line in spec.environment { environment.append(.string(try expand(line))) }
-        environment += Self.environment(of: task.genericResources).map { .string($0) }
+        let environment = spec.environment + Self.environment(of: task.genericResources)
         var body: JSONValue = [
             "Image": .string(spec.image),
             "Labels": labels,
-            "Env": .array(environment),
+            "Env": .strings(environment),
             "Tty": .bool(spec.hasTerminal),
             "OpenStdin": .bool(spec.opensInput),
         ]
@@ -237,10 +225,10 @@ struct ContainerBody {
     private func body(of mount: Mount) throws(Refusal) -> JSONValue {
         var body: JSONValue = [
             "Type": .string(try kind(of: mount)),
-            "Target": .string(try expand(mount.target)),
+            "Target": .string(mount.target),
             "ReadOnly": .bool(mount.isReadOnly),
         ]
-        if !mount.source.isEmpty { body["Source"] = .string(try expand(mount.source)) }
+        if !mount.source.isEmpty { body["Source"] = .string(mount.source) }
         if let options = mount.bind, mount.kind == .bind {
             body["BindOptions"] = Self.bind(options)
         }
@@ -293,14 +281,6 @@ struct ContainerBody {
 
     private static func object(_ labels: Labels) -> JSONValue {
         .object(labels.entries.map { JSONMember($0.key, .string($0.value)) })
-    }
-
-    private func expand(_ text: String) throws(Refusal) -> String {
-        do {
-            return try self.text.expand(text)
-        } catch {
-            throw Refusal(description: "\(error)")
-        }
     }
 }
 

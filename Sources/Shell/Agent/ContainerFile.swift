@@ -32,19 +32,19 @@ package struct ContainerFile: Hashable, Sendable {
         from files: TaskFiles
     ) throws -> [ContainerFile] {
         guard let spec = task.template.value.spec.container else { return [] }
-        let plain = TemplateText(task: task, node: node)
-        let text = TemplateText(task: task, node: node) { function, name in
+        let context = node.context(of: task)
+        let environment = try ContainerBody(task, on: node).spec.environment
+        var expander = TemplateExpander(context) { function, name in
             switch function {
-            case "env":
-                let line = spec.environment.first { $0.hasPrefix(name + "=") } ?? ""
-                return try? plain.expand(String(line.dropFirst(name.utf8.count + 1)))
-            case "secret":
+            case .secret:
                 let id = spec.secrets.first { $0.file?.name == name }?.id
-                return id.flatMap { files.secret($0) }.flatMap { Self.text($0.spec.data) }
-            case "config":
+                return id.flatMap { files.secret($0) }?.spec.data
+            case .config:
                 let id = spec.configs.first { $0.file?.name == name }?.id
-                return id.flatMap { files.config($0) }.flatMap { Self.text($0.spec.data) }
-            default: return nil
+                return id.flatMap { files.config($0) }?.spec.data
+            default:
+                let line = environment.first { $0.hasPrefix(name + "=") } ?? ""
+                return Array(line.utf8.dropFirst(name.utf8.count + 1))
             }
         }
         var all: [ContainerFile] = []
@@ -53,7 +53,7 @@ package struct ContainerFile: Hashable, Sendable {
             guard let known = files.secret(secret.id)?.spec else {
                 throw Missing(description: "waiting for managers to send the secret \(secret.name)")
             }
-            let bytes = try Self.expand(known.data, known.templating, text, secret.name)
+            let bytes = try Self.expand(known.data, known.templating, &expander, secret.name)
             all.append(try ContainerFile(file, in: "/run/secrets/", bytes))
         }
         for config in spec.configs where !config.isForRuntime {
@@ -61,7 +61,7 @@ package struct ContainerFile: Hashable, Sendable {
             guard let known = files.config(config.id)?.spec else {
                 throw Missing(description: "waiting for managers to send the config \(config.name)")
             }
-            let bytes = try Self.expand(known.data, known.templating, text, config.name)
+            let bytes = try Self.expand(known.data, known.templating, &expander, config.name)
             all.append(try ContainerFile(file, in: "/", bytes))
         }
         return all
@@ -90,21 +90,14 @@ package struct ContainerFile: Hashable, Sendable {
     private static func expand(
         _ bytes: [UInt8],
         _ templating: Driver?,
-        _ text: TemplateText,
+        _ expander: inout TemplateExpander,
         _ name: String
     ) throws -> [UInt8] {
         if templating == nil { return bytes }
-        guard let template = Self.text(bytes) else {
-            throw ContainerBody.Refusal(description: "the template \(name) is no text")
-        }
         do {
-            return Array(try text.expand(template).utf8)
+            return try expander.expand(Template(bytes, readsFiles: true, isStrict: false))
         } catch {
-            throw ContainerBody.Refusal(description: "\(name): \(error)")
+            throw ContainerBody.Refusal(description: "invalid template in \(name): \(error)")
         }
-    }
-
-    private static func text(_ bytes: [UInt8]) -> String? {
-        String(validating: bytes, as: UTF8.self)
     }
 }

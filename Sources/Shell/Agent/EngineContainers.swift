@@ -28,10 +28,18 @@ extension EngineClient {
             let code = state["ExitCode"]?.intValue.flatMap { Int32(exactly: $0) } ?? -1
             let isOutOfMemory = state["OOMKilled"]?.boolValue ?? false
             let cause = state["Error"]?.stringValue ?? ""
-            return ContainerSight(
+            var sight = ContainerSight(
                 id: id,
                 state: .exited(code: code, cause: isOutOfMemory ? "out of memory" : cause)
             )
+            // After its own restart, the engine starts such a container, but no pause container.
+            let policy = container["HostConfig"]?["RestartPolicy"]?["Name"]
+            sight.isDue =
+                (policy == "always" || policy == "unless-stopped")
+                && ["non running container", "non-running container"].contains(
+                    where: cause.contains
+                )
+            return sight
         }
     }
 
@@ -131,6 +139,12 @@ extension EngineClient {
             if error.status == 404 { return false }
             throw error
         }
+    }
+
+    /// The ports that an image exposes, such as `80/tcp`; none if it is missing.
+    package func exposedPorts(of image: String) async -> [String] {
+        let config = try? await get("/images/\(Self.escapePath(image))/json")["Config"]
+        return config?["ExposedPorts"]?.objectValue?.map(\.key) ?? []
     }
 
     /// Pulls an image and waits for its last layer.

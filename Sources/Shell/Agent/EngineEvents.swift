@@ -5,20 +5,21 @@ import SwarmCore
 /// The engine's events about this node's containers.
 struct EngineEvents {
     private var lines: JSONLines
+    private let node: JSONValue
     /// Running containers in which the kernel has killed a process.
     private var outOfMemory: Set<String> = []
 
     /// Returns once the engine sends events, so that none is missed from then on.
     init(_ engine: EngineClient, _ node: NodeID) async throws(EngineFault) {
-        let filters: JSONValue = [
-            "type": ["container"], "label": [.string("\(ContainerLabel.node)=\(node)")],
-        ]
+        self.node = .string("\(node)")
+        // Standalone containers may have no label.
+        let filters: JSONValue = ["type": ["container"]]
         let query = "?filters=" + EngineClient.escape(filters.description)
         lines = JSONLines(try await engine.open("GET", "/events" + query).call)
     }
 
-    /// An event that matters to tasks.
-    struct Event {
+    /// An event that matters to this node.
+    enum Event {
         enum Change {
             case created
             case exited(code: Int32, cause: String)
@@ -27,31 +28,44 @@ struct EngineEvents {
             case unclear
         }
 
-        let container: Work.ListedContainer
-        let change: Change
+        case task(Work.ListedContainer, Change)
+        /// Another container has started, has ended or was removed.
+        case other(String)
     }
 
     /// Nil once the engine ends its events.
-    mutating func next() async throws(EngineFault) -> Event? {
+    ///
+    /// `pauses`: learns of each new pause container.
+    mutating func next(noting pauses: PauseContainers) async throws(EngineFault) -> Event? {
         while let line = try await lines.next() {
             guard let action = line["Action"]?.stringValue, let actor = line["Actor"],
-                let id = actor["ID"]?.stringValue, let attributes = actor["Attributes"],
-                let container = EngineClient.listed(id, attributes)
+                let id = actor["ID"]?.stringValue, let attributes = actor["Attributes"]
             else { continue }
+            if action == "create", attributes[ContainerLabel.network] != nil,
+                let task = Work.task(ofNetworkContainer: attributes["name"]?.stringValue ?? "")
+            {
+                pauses.note(id, of: task)
+            }
+            guard attributes[ContainerLabel.node] == node,
+                let container = EngineClient.listed(id, attributes)
+            else {
+                if ["start", "die", "destroy", "remove"].contains(action) { return .other(id) }
+                continue
+            }
             switch action {
             case "create" where container.isNamed(attributes["name"]?.stringValue ?? ""):
-                return Event(container: container, change: .created)
+                return .task(container, .created)
             case "oom": outOfMemory.insert(id)
             case "die":
                 let code = attributes["exitCode"]?.stringValue.flatMap { Int32($0) } ?? -1
                 let cause = outOfMemory.remove(id) == nil ? "" : "out of memory"
-                return Event(container: container, change: .exited(code: code, cause: cause))
+                return .task(container, .exited(code: code, cause: cause))
             // podman says `remove`.
             case "destroy", "remove":
                 outOfMemory.remove(id)
-                return Event(container: container, change: .removed)
+                return .task(container, .removed)
             case _ where action.hasPrefix("health_status"):
-                return Event(container: container, change: .unclear)
+                return .task(container, .unclear)
             default: break
             }
         }

@@ -1,11 +1,11 @@
-import JSONWire
+package import JSONWire
 import SwarmCore
 
 /// What podman does differently behind Docker's API.
 ///
 /// dockerd gives a container that joins another one's network namespace the names of that one too,
 /// and removes the other one first if it is asked to. podman does neither.
-enum Podman {
+package enum Podman {
     /// The first version that this node has been tried with.
     static let oldest = APIVersion(4, 3)
 
@@ -17,29 +17,29 @@ enum Podman {
     /// Whether podman has built or imported the image, so that no registry has it.
     static func isOwn(_ image: String) -> Bool { image.hasPrefix("localhost/") }
 
-    /// The files by which a task's container finds names, apart from those that it has itself.
+    /// The files by which a container finds names.
     ///
-    /// `network`: the body of its network container, from which dockerd would write them. On the
-    /// machine's own network podman does that too.
-    static func files(like network: JSONValue, for spec: ContainerSpec) -> [ContainerFile] {
+    /// `host`: the `HostConfig` of its pause container, from which dockerd would write them. On the
+    /// machine's own network podman writes what the user has not set.
+    package static func files(like host: JSONValue) -> [ContainerFile] {
         func texts(_ key: String) -> [String] {
-            network["HostConfig"]?[key]?.arrayValue?.compactMap(\.stringValue) ?? []
+            host[key]?.arrayValue?.compactMap(\.stringValue) ?? []
         }
-        let servers = texts("Dns").map { "nameserver \($0)" }
-        if servers.isEmpty { return [] }
-        let search = texts("DnsSearch").joined(separator: " ")
-        let options = texts("DnsOptions").joined(separator: " ")
+        let lists = [("search", texts("DnsSearch")), ("options", texts("DnsOptions"))]
         let hosts = texts("ExtraHosts").map { line in
             let name = line.prefix { $0 != ":" }
             return "\(line.dropFirst(name.count + 1))\t\(name)"
         }
-        let files = [
-            "/etc/resolv.conf": (search.isEmpty ? [] : ["search \(search)"]) + servers
-                + ["options \(options)"],
+        var files = [
+            "/etc/resolv.conf": texts("Dns").map { "nameserver \($0)" }
+                + lists.filter { !$1.isEmpty }.map { "\($0) \($1.joined(separator: " "))" },
             "/etc/hosts": localHosts + hosts,
         ]
-        let own = spec.mounts.map(\.target) + spec.configs.compactMap(\.file?.name)
-        return files.keys.sorted().filter { !own.contains($0) }.map { path in
+        if host["NetworkMode"] == "host" {
+            if texts("Dns").isEmpty { files["/etc/resolv.conf"] = nil }
+            if hosts.isEmpty { files["/etc/hosts"] = nil }
+        }
+        return files.keys.sorted().map { path in
             let text = (files[path] ?? []).map { $0 + "\n" }.joined()
             return ContainerFile(
                 path: path,

@@ -64,8 +64,12 @@ struct StepRunner: Sendable {
         case .serve(let pid): try await hooks.serve(task, pid)
         case .create(let network):
             let body = try await taskContainer(task, in: network)
-            return .container(try await engine.create(task.displayName, body, for: task.id))
-        case .start(let container): return .container(try await engine.start(container))
+            return .container(
+                try await engine.create(task.displayName, hooks.adjust(body, task), for: task.id)
+            )
+        case .start(let container):
+            if !task.isAttachment { try await hooks.introduce(task) }
+            return .container(try await engine.start(container))
         case .announce: try await hooks.announce(task)
         default: preconditionFailure("\(step) does not lead to a running task")
         }
@@ -79,8 +83,10 @@ struct StepRunner: Sendable {
             guard engine.hasSELinux else { return try body.taskContainer(in: network, files) }
             return try body.taskContainer(in: network, relabelling: files)
         }
-        let holder = try body.networkContainer(onHost: hooks.isOnHost(task))
-        let files = try await place(task, Podman.files(like: holder, for: body.spec), in: network)
+        let host = body.networkContainer(onHost: hooks.isOnHost(task))["HostConfig"] ?? .null
+        let own = body.spec.mounts.map(\.target) + body.spec.configs.compactMap(\.file?.name)
+        let names = Podman.files(like: host).filter { !own.contains($0.path) }
+        let files = try await place(task, names, in: network)
         return Podman.body(try body.taskContainer(in: network, relabelling: files))
     }
 

@@ -44,6 +44,19 @@ package struct TaskFolders: Sendable {
         }
     }
 
+    /// Like `write`, but changes files that exist in place, since a container may have them mounted.
+    package func renew(_ files: [ContainerFile], for task: TaskID) throws {
+        guard names(in: folder(task)).count == files.count else {
+            _ = try write(files, for: task)
+            return
+        }
+        for (place, file) in files.enumerated() {
+            try ForeignFile.edit(.init(path: "\(folder(task))/\(place)")) { _ in
+                String(decoding: file.bytes, as: UTF8.self)
+            }
+        }
+    }
+
     /// Deletes what the files hold, but not the files: `docker cp` needs those of an ended container.
     package func empty(_ task: TaskID) throws {
         for name in names(in: folder(task)) { try MemoryFolder.empty("\(folder(task))/\(name)") }
@@ -56,8 +69,8 @@ package struct TaskFolders: Sendable {
     }
 
     /// Removes the folders of tasks that managers have deleted while the daemon was away.
-    package func removeAll(but tasks: [SwarmTask]) throws {
-        let known = Set(tasks.map { "\($0.id)" })
+    package func removeAll(but tasks: [TaskID]) throws {
+        let known = Set(tasks.map { "\($0)" })
         for name in names(in: path) where !known.contains(name) {
             try FileManager.default.removeItem(atPath: "\(path)/\(name)")
         }

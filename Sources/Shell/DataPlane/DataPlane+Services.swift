@@ -53,19 +53,35 @@ extension DataPlane {
     }
 
     /// Chooses a free port of the node for a container that is attached with it next.
-    package func freePort(_ transport: NodePort.Transport) async throws(OverlayProblem) -> NodePort
-    {
+    ///
+    /// `choices`: 0 for any port. `taken`: ports that were chosen before and are not held yet.
+    package func freePort(
+        _ transport: NodePort.Transport,
+        at address: IPv4Address? = nil,
+        among choices: ClosedRange<UInt16> = 0...0,
+        besides taken: Set<NodePort> = []
+    ) async throws(OverlayProblem) -> NodePort {
         let node = settings.nodeNamespace
-        return try await onThread { () throws(OverlayProblem) in
-            do throws(SystemError) {
-                return try NetworkNamespace.inside(path: node) { () throws(SystemError) in
-                    let held = try HeldPort(IPv4Address(0), isStream: transport == .tcp)
-                    return NodePort(transport, held.endpoint.port)
+        // The kernel may name a port twice.
+        let numbers = choices.upperBound == 0 ? [UInt16](repeating: 0, count: 16) : Array(choices)
+        let found = await onThread { () throws(OverlayProblem) -> NodePort? in
+            try? NetworkNamespace.inside(path: node) {
+                numbers.lazy.compactMap { number -> NodePort? in
+                    let own = address ?? IPv4Address(0)
+                    guard let held = try? HeldPort(own, port: number, isStream: transport == .tcp)
+                    else { return nil }
+                    return NodePort(transport, held.endpoint.port, at: address)
                 }
-            } catch {
-                throw OverlayProblem(.node, "no port is free: \(error)")
+                .first { !taken.contains($0) }
             }
-        }.get()
+        }
+        guard let port = try found.get() else {
+            let range =
+                choices.upperBound == 0
+                ? "" : " from \(choices.lowerBound) to \(choices.upperBound)"
+            throw OverlayProblem(.node, "no port\(range) is free")
+        }
+        return port
     }
 
     /// The networks that hide something from their containers: this node has a route into them.

@@ -137,7 +137,10 @@ package final class DataPlane: Sendable {
         let problems = await change { tables in
             tables.networks.removeAll { old in networks.contains { $0.id == old.id } }
             tables.networks += networks
-            tables.containers.removeAll { $0.id == container.id }
+            var container = container
+            if let place = tables.containers.firstIndex(where: { $0.id == container.id }) {
+                container.keepInterfaces(of: tables.containers.remove(at: place))
+            }
             tables.containers.append(container)
         }
         let parts =
@@ -185,9 +188,19 @@ package final class DataPlane: Sendable {
         networks: [OverlayNetwork],
         containers: [AttachedContainer]
     ) async -> [OverlayProblem] {
-        await change { tables in
+        let reader = KernelReader(settings: settings)
+        // If the kernel cannot be read, the change reports that.
+        let view =
+            containers.isEmpty || settings.isForeign
+            ? nil : try? await onThread { () throws(OverlayProblem) in try reader.view() }.get()
+        return await change { tables in
             tables.networks = networks
             tables.containers = containers
+            if let view {
+                for place in containers.indices {
+                    tables.containers[place].keepInterfaces(in: view)
+                }
+            }
             tables.isComplete = true
         }
     }

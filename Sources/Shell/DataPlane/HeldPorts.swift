@@ -33,7 +33,8 @@ final class HeldPorts: Sendable {
                 // The kernel has no such sockets unless a module is loaded.
                 if port.transport == .sctp { continue }
                 do throws(SystemError) {
-                    state.held[port] = try state.addresses.map { address throws(SystemError) in
+                    let addresses = port.address.map { [$0] } ?? state.addresses
+                    state.held[port] = try addresses.map { address throws(SystemError) in
                         try HeldPort(
                             address,
                             port: port.number,

@@ -177,8 +177,13 @@ extension DataPlaneSettings {
     /// The last two are hidden behind the gateway bridge, or the answers would not come back this
     /// way. For the same reason containers are not told of a shorter way to the mesh.
     private static func chains(_ ports: PublishedPorts) -> String {
-        let targets = ports.targets.sorted { $0.key < $1.key }.map { port, target in
-            "\(port.transport.rawValue) . \(port.number) : \(target.address) . \(target.port)"
+        func elements(haveAddress: Bool) -> String {
+            let rows = ports.targets.filter { ($0.key.address != nil) == haveAddress }
+                .sorted { $0.key < $1.key }.map { port, target in
+                    (port.address.map { "\($0) . " } ?? "")
+                        + "\(port.transport.rawValue) . \(port.number) : \(target.address) . \(target.port)"
+                }
+            return rows.isEmpty ? "" : "elements = { \(rows.joined(separator: ", ")) }"
         }
         let addresses = ports.addresses.filter { if case .v4 = $0.network { true } else { false } }
             .map(\.description)
@@ -189,9 +194,14 @@ extension DataPlaneSettings {
               }
               map published {
                 type inet_proto . inet_service : ipv4_addr . inet_service
-                elements = { \(targets.joined(separator: ", ")) }
+                \(elements(haveAddress: false))
+              }
+              map bound {
+                type ipv4_addr . inet_proto . inet_service : ipv4_addr . inet_service
+                \(elements(haveAddress: true))
               }
               chain publish {
+                dnat ip to ip daddr . meta l4proto . th dport map @bound
                 ip daddr @addresses dnat ip to meta l4proto . th dport map @published
               }
               chain from_others {

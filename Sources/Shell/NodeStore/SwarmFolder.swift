@@ -1,4 +1,5 @@
 package import Base
+import DockerWire
 import FoundationEssentials
 import JSONWire
 import JournalWire
@@ -150,6 +151,26 @@ package struct SwarmFolder: Sendable {
 
     package func write(gatewaySubnet subnet: CIDR) throws {
         try DurableFile.replace(path + "/gateway", with: Array("\(subnet)\n".utf8))
+    }
+
+    /// The containers outside of services that are on the swarm's networks.
+    ///
+    /// Throws: `Damaged` for a file that cannot be read.
+    package func standaloneContainers() throws -> [StandaloneContainer] {
+        let file = path + "/containers.json"
+        guard FileManager.default.fileExists(atPath: file) else { return [] }
+        let bytes = try TextFile.bytes(path: file, bytesMax: 64 << 20)
+        guard let containers = StandaloneContainer.all(storedBytes: bytes) else {
+            throw Damaged(description: "\(file) is damaged, or a later version has written it")
+        }
+        return containers
+    }
+
+    package func write(_ containers: [StandaloneContainer]) throws {
+        try DurableFile.replace(
+            path + "/containers.json",
+            with: StandaloneContainer.storedBytes(of: containers)
+        )
     }
 
     /// Begins a new folder, which only its owner may read; it stays unfinished until `write`.

@@ -31,7 +31,7 @@ package enum DockerAPI {
     ///
     /// All other requests go to the container engine, whatever the state of the swarm.
     package static func concernsSwarm(_ path: some Collection<String>) -> Bool {
-        routes.contains(path.first ?? "") || path.elementsEqual(["containers", "json"])
+        routes.contains(path.first ?? "")
     }
 
     private static let routes: Set = [
@@ -63,10 +63,8 @@ extension DockerCall {
         case "networks": try networks()
         case "secrets": try FileRoutes(call: self, kind: .secret).answer()
         case "configs": try FileRoutes(call: self, kind: .config).answer()
-        case "events" where rest.isEmpty && node.membership == .manager:
+        case "events" where rest.isEmpty && node.membership != .inactive:
             .events(try EventRequest(request))
-        case "containers" where request.method == "GET" && rest == ["json"]:
-            .merge(node.containers)
         default: .engine
         }
     }

@@ -62,6 +62,8 @@ package struct DockerReply: Hashable, Sendable {
         json(["message": .string(fault.message)], status: fault.status)
     }
 
+    package static let noAnswer = failure(DockerFault(503, "the container engine gave no answer"))
+
     /// Empty if there is no body.
     ///
     /// The `docker` command shows an error's message only with exactly `application/json`.

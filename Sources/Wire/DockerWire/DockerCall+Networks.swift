@@ -1,5 +1,5 @@
 import JSONWire
-import SwarmCore
+package import SwarmCore
 
 /// `/networks`: those of the swarm, joined with the container engine's.
 extension DockerCall {
@@ -10,38 +10,35 @@ extension DockerCall {
     /// The length of an id as `docker` prints it.
     ///
     /// Something shorter may be the name of an engine's own network, which is not seen here.
-    private static let prefixLengthMin = 12
+    fileprivate static let prefixLengthMin = 12
 
     func networks() throws(DockerFault) -> DockerAnswer {
         let isManager = node.membership == .manager
+        let isMember = isManager || node.membership == .worker
         switch (request.method, rest.first, rest.count) {
-        case ("GET", nil, _): return isManager ? try listNetworks() : .engine
+        case ("GET", nil, _): return isMember ? try listNetworks() : .engine
         case ("POST", "create", 1): return try createNetwork()
         case ("POST", "prune", 1): return isManager ? try pruneNetworks() : .engine
-        case ("GET", let name?, 1): return isManager ? try inspectNetwork(name) : .engine
+        case ("GET", let name?, 1): return isMember ? try inspectNetwork(name) : .engine
         case ("DELETE", let name?, 1):
             guard isManager, let network = try removableNetwork(name) else { return .engine }
             try node.checkWriter()
             return .propose([.removeNetwork(network.id)]) {
                 Self.reply($0, or: DockerReply(status: 204))
             }
-        case ("POST", let name?, 2) where isManager:
-            if (try? findNetwork(name))?.spec.isPredefined == false {
-                throw DockerFault(
-                    501,
-                    "a container joins a swarm's network only when it is created, and no other "
-                        + "one: use 'docker run --network \(name)', or make \(name) its only "
-                        + "network in the compose file"
-                )
-            }
-            return .engine
         default: return .engine
         }
     }
 
     /// Finds a network of the swarm; the engines' own ones count, as services may use them.
     func findNetwork(_ text: String) throws(DockerFault) -> Network {
-        try find(
+        if node.membership == .worker {
+            guard let network = knownNetworks.first(where: { $0.isNamed(text) }) else {
+                throw .missing("network", text)
+            }
+            return network
+        }
+        return try find(
             "network",
             text,
             id: { NetworkID($0).flatMap { state.network($0) }.flatMap { $0.isShown ? $0 : nil } },
@@ -53,6 +50,15 @@ extension DockerCall {
                 return state.networks(prefix: prefix).filter(\.isShown)
             }
         )
+    }
+
+    /// All networks on a manager; on a worker, the ingress network and those of its live tasks.
+    private var knownNetworks: [Network] {
+        if node.membership == .manager { return state.allNetworks }
+        let used = node.containers.assignment.liveNetworks
+        return node.containers.assignment.allNetworks.filter {
+            $0.spec.isIngress || used.contains($0.id)
+        }
     }
 
     /// Returns nil if the engine may know the network.
@@ -73,7 +79,7 @@ extension DockerCall {
                 "driver", "id", "label", "name", "scope", "type", "dangling", "idOrName",
             ]
         )
-        let networks = state.allNetworks.filter { network in
+        let networks = knownNetworks.filter { network in
             guard network.isListed,
                 filters.admits("id", { network.id.description.hasPrefix($0) }),
                 filters.admits("name", { network.name.contains($0) }),
@@ -97,19 +103,34 @@ extension DockerCall {
     private func inspectNetwork(_ name: String) throws(DockerFault) -> DockerAnswer {
         let scope = request.parameter("scope") ?? ""
         let isVerbose = try request.strictFlag("verbose")
-        if scope == "local" { return .engine }
+        if scope == "local" { return engineNetwork }
         let found: Network
         do throws(DockerFault) {
             found = try findNetwork(name)
         } catch {
             if scope == "swarm" || error.status != 404 { throw error }
-            return .engine
+            return engineNetwork
         }
         // The engine shows its own network of that name, as far as the client does not insist.
-        if found.spec.isPredefined, scope != "swarm" { return .engine }
-        let members = NetworkMembers(of: found, in: state)
-        return .reply(
-            .json(found.json(request.version, members, on: node.id, isVerbose: isVerbose))
+        if found.spec.isPredefined, scope != "swarm" { return engineNetwork }
+        let json = found.json(
+            request.version,
+            node.membership == .manager ? NetworkMembers(of: found, in: state) : nil,
+            containers: node.containers.members(of: found.id),
+            isVerbose: isVerbose
+        )
+        return .reply(.json(json))
+    }
+
+    private var engineNetwork: DockerAnswer {
+        let containers = node.containers
+        return .merge(
+            EngineMerge(patience: .seconds(60), commands: []) { engine, _ in
+                guard let network = engine?.json, engine?.status == 200 else {
+                    return engine ?? .noAnswer
+                }
+                return .json(containers.describe(network: network))
+            }
         )
     }
 
@@ -138,8 +159,10 @@ extension DockerCall {
         }
         try Unsupported.check(spec, Unsupported.network)
         guard let id = NetworkID(seed.id) else { preconditionFailure("\(seed.id) is no id") }
-        return .propose([.createNetwork(id, spec)]) { outcomes in
-            Self.reply(outcomes, or: .json(["Id": .string("\(id)"), "Warning": ""], status: 201))
+        let warning = SpecWarnings.network(fields).joined(separator: "\n")
+        let created: JSONValue = ["Id": .string("\(id)"), "Warning": .string(warning)]
+        return .propose([.createNetwork(id, spec)]) {
+            Self.reply($0, or: .json(created, status: 201))
         }
     }
 
@@ -166,11 +189,17 @@ extension DockerCall {
     }
 
     private func isUnused(_ network: Network) -> Bool {
-        state.services(on: network.id).isEmpty && state.tasks(on: network.id).isEmpty
+        node.membership == .manager && state.services(on: network.id).isEmpty
+            && state.tasks(on: network.id).isEmpty
     }
 }
 
 extension Network {
+    /// Whether a user means it by a name, an id or a short id.
+    package func isNamed(_ text: String) -> Bool {
+        name == text || (text.utf8.count >= DockerCall.prefixLengthMin && "\(id)".hasPrefix(text))
+    }
+
     /// Whether the network is not being removed.
     var isShown: Bool { !isPendingDelete }
     /// Whether lists have the network; the engine lists those that it has of its own.

@@ -10,7 +10,7 @@ extension DockerCall {
         case ("POST", "create", _, 1): return try createService()
         case ("GET", let name?, _, 1):
             let insertsDefaults = try request.strictFlag("insertDefaults")
-            let service = ordered(try findService(name))
+            let service = shown(try findService(name))
             return .reply(.json(service.json(insertsDefaults: insertsDefaults)))
         case ("DELETE", let name?, _, 1):
             try node.checkWriter()
@@ -42,7 +42,7 @@ extension DockerCall {
                 .array(
                     services.map { service in
                         let counts = hasCounts ? TaskCounts(service, in: state) : nil
-                        return ordered(service).json(counts: counts)
+                        return shown(service).json(counts: counts)
                     }
                 )
             )
@@ -51,14 +51,17 @@ extension DockerCall {
 
     private func createService() throws(DockerFault) -> DockerAnswer {
         try node.checkWriter()
-        var spec = try serviceSpec(request.object())
+        let fields = try request.object()
+        var spec = try serviceSpec(fields)
         if spec.annotations.name == "" { spec.annotations.name = GeneratedName.text(for: seed.id) }
         spec.setRegistryAuth(request.registryAuth)
         try checkTasks(spec, after: nil)
+        try review.checkTemplates(spec, after: nil)
+        let warnings = review.warnings(spec, fields)
         guard let id = ServiceID(seed.id) else { preconditionFailure("\(seed.id) is no id") }
         return .propose([.createService(id, spec)]) { outcomes in
             let created = DockerReply.json(
-                ["ID": .string("\(id)"), "Warnings": .null],
+                ["ID": .string("\(id)"), "Warnings": warnings],
                 status: 201
             )
             return Self.reply(outcomes, or: created) { rejection in
@@ -74,9 +77,10 @@ extension DockerCall {
     private func updateService(_ name: String) throws(DockerFault) -> DockerAnswer {
         try node.checkWriter()
         let version = try version(of: "service")
-        var spec = try serviceSpec(request.object())
+        let fields = try request.object()
+        var spec = try serviceSpec(fields)
         let old = try findService(name)
-        let updated = DockerReply.json(["Warnings": .null])
+        let updated = DockerReply.json(["Warnings": review.warnings(spec, fields)])
         switch request.parameter("rollback") ?? "" {
         case "", "none": break
         case "previous":
@@ -85,6 +89,7 @@ extension DockerCall {
         case let other: throw DockerFault(500, "unrecognized rollback option \(other)")
         }
         try checkTasks(spec, after: old.spec)
+        try review.checkTemplates(spec, after: old.spec)
         let kept = try keptRegistryAuth(of: old)
         spec.setRegistryAuth(request.registryAuth ?? kept)
         return .propose([.updateService(old.id, version, spec)]) { Self.reply($0, or: updated) }
@@ -109,33 +114,15 @@ extension DockerCall {
         for place in spec.networks.indices {
             spec.networks[place].target = try networkID(spec.networks[place].target)
         }
-        try checkHost(spec)
+        try review.checkHost(spec)
         return spec
-    }
-
-    /// A container on the machine's own network has no address of its own.
-    private func checkHost(_ spec: ServiceSpec) throws(DockerFault) {
-        let isOnHost = spec.attachments.contains { attachment in
-            NetworkID(attachment.target).flatMap { state.network($0) }?.spec.driverName == "host"
-        }
-        guard isOnHost else { return }
-        if spec.attachments.count > 1 {
-            throw DockerFault(400, "--network host cannot be combined with other networks")
-        }
-        if spec.hasIngressPort {
-            throw DockerFault(
-                400,
-                "a service on the network host publishes its ports itself; leave out --publish, or "
-                    + "add mode=host"
-            )
-        }
     }
 
     private func networkID(_ target: String) throws(DockerFault) -> String {
         if let network = try? findNetwork(target) {
             let isHost = network.spec.driverName == "host"
             if network.spec.isPredefined, !isHost {
-                throw Unsupported.fault("--network \(target)")
+                throw Unsupported.fault("--network \(network.name) (networks)")
             }
             return "\(network.id)"
         }
@@ -184,8 +171,15 @@ enum GeneratedName {
 
 extension DockerCall {
     /// The service with its virtual address on the ingress network first, as Docker shows it.
-    fileprivate func ordered(_ service: Service) -> Service {
+    fileprivate func shown(_ service: Service) -> Service {
         var service = service
+        // A paused update is the only state at which `docker` stops to wait for a job.
+        if let task = state.failedTask(ofJob: service) {
+            var status = UpdateStatus()
+            (status.state, status.startedAt) = (.paused, service.meta.updatedAt)
+            status.message = "the job has failed and is not restarted: \(task.status.error)"
+            service.updateStatus = status
+        }
         let all = service.endpoint?.virtualIPs ?? []
         let ingress = all.filter { state.network($0.network)?.spec.isIngress ?? false }
         if !ingress.isEmpty {

@@ -65,10 +65,9 @@ package struct DockerNode: Sendable {
     /// The swarm's root certificate and its issuer, as nodes report theirs.
     package var authority: NodeDescription.TLS?
     package var machine = Machine()
-    /// The label of containers that only hold a task's network; lists of containers leave them out.
-    package var hiddenLabel = ""
-    /// The published ports of running containers outside of services, by the containers' ids.
-    package var containerPorts: [String: [PortConfig]] = [:]
+    package var containers = LocalContainers()
+    /// The node's directories that have the engine's own socket, such as `/run`.
+    package var socketDirectories: [String] = []
 
     package init() {}
 

@@ -26,7 +26,7 @@ package struct EventRequest: Sendable {
     package func line(for event: SwarmEvent) -> [UInt8]? {
         if let since, event.time < since { return nil }
         if let until, event.time > until { return nil }
-        guard filters.admits("scope", { $0 == "swarm" }),
+        guard filters.admits("scope", { $0 == event.scope }),
             filters.admits("type", { $0 == event.kind }),
             filters.admits("event", { $0 == event.action.rawValue })
         else { return nil }

@@ -52,6 +52,14 @@ struct Filters {
     /// Empty if the key is not filtered by.
     func values(_ key: String) -> [String] { entries.first { $0.key == key }?.values ?? [] }
 
+    /// The other filters, for a request to the engine.
+    func text(without keys: [String]) -> String {
+        let members = entries.filter { !keys.contains($0.key) }.map { key, values in
+            JSONMember(key, .object(values.map { JSONMember($0, true) }))
+        }
+        return "\(JSONValue.object(members))"
+    }
+
     /// Whether one of the key's texts passes, or there is none.
     func admits(_ key: String, _ test: (String) -> Bool) -> Bool {
         let values = values(key)

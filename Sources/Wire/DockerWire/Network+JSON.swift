@@ -6,12 +6,12 @@ extension Network {
 
     /// As in lists and `docker network inspect`.
     ///
-    /// `members`: shown if there are any; `node`: whose containers are shown; `isVerbose`: whether
+    /// `members`: shown if there are any; `containers`: those of this node; `isVerbose`: whether
     /// services are shown too.
     func json(
         _ version: DockerVersion,
         _ members: NetworkMembers? = nil,
-        on node: NodeID? = nil,
+        containers: JSONValue? = nil,
         isVerbose: Bool = false
     ) -> JSONValue {
         var out = ObjectWriter()
@@ -28,7 +28,7 @@ extension Network {
         out.add("Ingress", .bool(spec.isIngress))
         out.add("ConfigFrom", ["Network": .string(spec.configFrom ?? "")])
         out.add("ConfigOnly", false)
-        out.add("Containers", members?.containers(on: node) ?? .null)
+        out.add("Containers", containers ?? .null)
         out.add("Options", driverOptions.jsonIfAny ?? .null)
         out.add("Labels", spec.annotations.labels.json)
         if let members {

@@ -30,27 +30,6 @@ struct NetworkMembers {
         }
     }
 
-    /// The containers of one node, by their ids; nil without any.
-    func containers(on node: NodeID?) -> JSONValue? {
-        var out = ObjectWriter()
-        var isEmpty = true
-        for member in members where member.task.node == node {
-            guard let container = member.task.status.container?.id, container != "" else {
-                continue
-            }
-            isEmpty = false
-            var one = ObjectWriter()
-            let name = member.task.isAttachment ? container : member.task.displayName
-            one.add("Name", .string(name))
-            one.add("EndpointID", .string(endpoint(member)))
-            one.add("MacAddress", .string(Self.hardwareAddress(member.address.address)))
-            one.add("IPv4Address", .string("\(member.address)"))
-            one.add("IPv6Address", "")
-            out.add(container, one.value)
-        }
-        return isEmpty ? nil : out.value
-    }
-
     /// The nodes that run a task on the network; the ingress network has all that are ready.
     var peers: [JSONValue] {
         let nodes =
@@ -90,13 +69,4 @@ struct NetworkMembers {
     }
 
     private func endpoint(_ member: Member) -> String { "\(member.task.id).\(network.id)" }
-
-    /// Docker derives it from an IPv4 address: `02:42` and its four bytes.
-    private static func hardwareAddress(_ address: IPAddress) -> String {
-        guard case .v4(let address) = address else { return "" }
-        let bytes = [24, 16, 8, 0].map { UInt8(truncatingIfNeeded: address.value >> UInt32($0)) }
-        return ([0x02, 0x42] + bytes).map { byte in
-            (byte < 16 ? "0" : "") + String(byte, radix: 16)
-        }.joined(separator: ":")
-    }
 }

@@ -59,28 +59,23 @@ package struct OlderEngineRequest: Sendable {
         let host = body["HostConfig"]
         let mounts = host?["Mounts"]?.arrayValue ?? []
         func mount(_ name: String, _ minor: UInt32, _ kind: String, _ key: String) -> Option {
-            Option(name: name, minor: minor, isUsed: mounts.contains { isSet($0[kind]?[key]) })
+            Option(name: name, minor: minor, isUsed: mounts.contains { ($0[kind]?[key]).isSet })
         }
         let hasSignal = ["stop", "restart"].contains(last) && request.flag("signal")
         let interval = body["Healthcheck"]?["StartInterval"]
         return [
             Option(name: "--signal", minor: 42, isUsed: hasSignal),
-            Option(name: "--annotation", minor: 43, isUsed: isSet(host?["Annotations"])),
-            Option(name: "--health-start-interval", minor: 44, isUsed: isSet(interval)),
+            Option(name: "--annotation", minor: 43, isUsed: (host?["Annotations"]).isSet),
+            Option(name: "--health-start-interval", minor: 44, isUsed: interval.isSet),
             Option(
                 name: "a MAC address on a second network",
                 minor: 44,
-                isUsed: endpoints(body).dropFirst().contains { isSet($0.value["MacAddress"]) }
+                isUsed: endpoints(body).dropFirst().contains { $0.value["MacAddress"].isSet }
             ),
             mount("bind-recursive=readonly", 44, "BindOptions", "ReadOnlyForceRecursive"),
             mount("volume-subpath", 45, "VolumeOptions", "Subpath"),
             mount("an option of a tmpfs mount", 46, "TmpfsOptions", "Options"),
         ]
-    }
-
-    private static func isSet(_ value: JSONValue?) -> Bool {
-        let empty: [JSONValue] = [.null, false, 0, "", [], [:]]
-        return !empty.contains(value ?? .null)
     }
 
     /// A new container's networks, the one of its `NetworkMode` first.
@@ -96,7 +91,7 @@ package struct OlderEngineRequest: Sendable {
     private mutating func splitNetworks(_ body: JSONValue) -> Bool {
         let endpoints = Self.endpoints(body)
         guard let first = endpoints.first else { return false }
-        let hasAddress = Self.isSet(first.value["MacAddress"])
+        let hasAddress = first.value["MacAddress"].isSet
         var body = body
         if hasAddress { body["MacAddress"] = first.value["MacAddress"] }
         body["NetworkingConfig"]?["EndpointsConfig"] = .object([first])

@@ -1,10 +1,10 @@
 import JSONWire
 package import SwarmCore
 
-/// A change of one of the swarm's objects, as `docker events` shows it.
+/// A change of one of the swarm's objects or of a container's networks, as `docker events` shows it.
 package struct SwarmEvent: Sendable {
     enum Action: String {
-        case create, update, remove
+        case create, update, remove, connect, disconnect
     }
 
     /// Such as `service`.
@@ -15,6 +15,18 @@ package struct SwarmEvent: Sendable {
     /// What is different, such as `replicas`, before and after an update.
     let differences: [(name: String, old: String, new: String)]
     let time: Timestamp
+    /// The container that has joined or left a network.
+    private var container: String?
+
+    var scope: String { container == nil ? "swarm" : "local" }
+
+    /// A container of this node has joined a network of the swarm, or has left it.
+    package init(_ network: Network, container: String, isConnected: Bool, at time: Timestamp) {
+        (kind, action) = ("network", isConnected ? .connect : .disconnect)
+        (id, name, differences) = ("\(network.id)", network.name, [])
+        self.time = time
+        self.container = container
+    }
 
     /// Returns nil if the change is not shown.
     ///
@@ -56,6 +68,7 @@ package struct SwarmEvent: Sendable {
 
     var attributes: [(name: String, value: String)] {
         var attributes = [(name: "name", value: name)]
+        if let container { attributes += [("container", container), ("type", "overlay")] }
         for (name, old, new) in differences {
             attributes.append(("\(name).new", new))
             if old != "" { attributes.append(("\(name).old", old)) }
@@ -70,7 +83,7 @@ package struct SwarmEvent: Sendable {
                 "ID": .string(id),
                 "Attributes": .object(attributes.map { JSONMember($0.name, .string($0.value)) }),
             ],
-            "scope": "swarm", "time": .integer(time.nanoseconds / 1_000_000_000),
+            "scope": .string(scope), "time": .integer(time.nanoseconds / 1_000_000_000),
             "timeNano": .integer(time.nanoseconds),
         ]
     }

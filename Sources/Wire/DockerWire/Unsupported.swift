@@ -5,7 +5,7 @@ import SwarmCore
 /// A request for one of these is refused by name. When a feature arrives, its line goes.
 enum Unsupported {
     struct Item<Spec>: Sendable {
-        /// The flag of `docker`, or the member where there is none.
+        /// The flag of `docker` with the key of a compose file, or the member where there is none.
         let name: String
         let isAsked: @Sendable (Spec) -> Bool
 
@@ -16,27 +16,34 @@ enum Unsupported {
     }
 
     static let service: [Item<ServiceSpec>] = [
-        Item("--publish protocol=sctp") { $0.ports.contains { $0.transport == .sctp } },
-        Item("--credential-spec") { $0.container.privileges?.credentialSpec != nil },
-        Item("--isolation") { $0.container.isolation != 0 },
-        Item("--mount type=npipe") { spec in
+        Item("--publish protocol=sctp (ports: protocol)") {
+            $0.ports.contains { $0.transport == .sctp }
+        },
+        Item("--credential-spec (credential_spec)") {
+            $0.container.privileges?.credentialSpec != nil
+        },
+        Item("--isolation (isolation)") { $0.container.isolation != 0 },
+        Item("--mount type=npipe (volumes: type)") { spec in
             spec.container.mounts.contains { $0.kind == .npipe }
         },
-        Item("--mount type=cluster") { spec in
+        Item("--mount type=cluster (volumes: type)") { spec in
             spec.container.mounts.contains { $0.kind == .cluster }
         },
-        Item("--network driver-opt") { spec in
+        Item("--network driver-opt (networks: driver_opts)") { spec in
             spec.attachments.contains { !$0.options.isEmpty }
         },
     ]
 
     static let network: [Item<NetworkSpec>] = [
-        Item("--ipv6") { $0.hasIPv6 },
+        Item("--ipv6 (enable_ipv6)") { $0.hasIPv6 },
         Item("--config-from") { $0.configFrom != nil },
-        Item("--scope swarm for other drivers than overlay") { $0.driverName != "overlay" },
-        Item("--ipam-opt") { !($0.ipam?.driver?.options.isEmpty ?? true) },
+        Item("--scope swarm for other drivers than overlay (driver)") {
+            $0.driverName != "overlay"
+        },
+        Item("--ipam-driver (ipam: driver)") { ![nil, "default"].contains($0.ipam?.driver?.name) },
+        Item("--ipam-opt (ipam: options)") { !($0.ipam?.driver?.options.isEmpty ?? true) },
         // Traffic that is said to be encrypted must be.
-        Item("--opt") { !($0.driver?.options.isEmpty ?? true) },
+        Item("--opt (driver_opts)") { !($0.driver?.options.isEmpty ?? true) },
     ]
 
     static let cluster: [Item<ClusterSpec>] = [

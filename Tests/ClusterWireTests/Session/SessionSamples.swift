@@ -141,6 +141,11 @@ enum SessionSamples {
         )
         addresses.ports = [Full.port, PortConfig(target: 80, published: 8080)]
         change.services = [addresses]
+        var (names, service) = (NetworkNames(network: network), ServiceNames(id: addresses.id))
+        (service.name, service.aliases, service.stack) = ("shop_web", ["web"], "shop")
+        service.virtualIPs = [virtual]
+        (names.isComplete, names.services) = (true, [service])
+        change.names = [names]
         let mesh = try #require(InterfaceAddress("10.0.1.8/24"))
         change.mesh = TaskAttachment(network: network, addresses: [mesh])
         change.files = try files()

@@ -17,7 +17,7 @@ enum Rooms {
         "GossipWire": ["Gossip"],
         "RaftWire": ["Raft"],
         "ClusterWire": ["Raft", "SwarmCore"],
-        "DockerWire": ["JSONWire", "Node", "SwarmCore"],
+        "DockerWire": ["JSONWire", "Node", "Overlay", "SwarmCore"],
         "JSONWire": [],
         "JournalWire": [],
         // System

@@ -112,7 +112,7 @@ extension SwarmWorld {
                 task: task
             )
             schedule(.step(step), at: now.advanced(milliseconds: duration(of: step.step)))
-        case .work(.cancel), .work(.report), .log: break
+        case .work(.cancel), .work(.report), .work(.attach), .work(.standalone), .log: break
         case .network(let job): post(.network(.ended(job, .success(nil))), to: place)
         case .look:
             var facts = NodeFacts(machine: Self.description(of: machine.name))

@@ -50,6 +50,39 @@ struct PublishingTests {
         #expect(ports == [[8080], [8080], [], [], [8081], [8081], [], []])
     }
 
+    @Test("a node learns the names of all services on its tasks' networks, and no other node does")
+    func names() throws {
+        var reception = try Reception()
+        let shop = try reception.cluster.makeNetwork("shop")
+        let nodes = try ["a", "b"].map { try reception.cluster.makeNode($0) }
+        let links = [try reception.begin(nodes[0]), try reception.begin(nodes[1])]
+        func names(_ reception: inout Reception) throws -> [[String]] {
+            try reception.cluster.allocate()
+            try reception.settle()
+            try reception.wait(milliseconds: 20)
+            return links.map { link in
+                var known = Assignment()
+                for change in (reception.sent[link] ?? []).compactMap(\.assignment) {
+                    known.apply(change)
+                }
+                let services = known.names[shop]?.services ?? []
+                return services.map { "\($0.name) \($0.virtualIPs.count)" }.sorted()
+            }
+        }
+        func make(_ name: String, _ reception: inout Reception) throws -> ServiceID {
+            try reception.cluster.makeService(name) {
+                $0.task.networks = [NetworkAttachmentConfig(target: "\(shop)")]
+            }
+        }
+        let (web, early) = (try make("web", &reception), try make("early", &reception))
+        #expect(try names(&reception) == [[], []])
+        _ = try reception.cluster.runTask("1", of: web, on: nodes[0])
+        #expect(try names(&reception) == [["early 1", "web 1"], []])
+        _ = try make("late", &reception)
+        try reception.cluster.apply(.removeService(early))
+        #expect(try names(&reception) == [["late 1", "web 1"], []])
+    }
+
     @Test("what a node says of a running task stands beside its state")
     func note() throws {
         var reception = try Reception()

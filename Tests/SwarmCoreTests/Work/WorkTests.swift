@@ -289,7 +289,7 @@ extension Work {
             switch output {
             case .begin(let id, let step, _): steps.append(Begun(id: id, step: step))
             case .report(let number, _): handle(.reported(number), at: .zero)
-            case .list, .cancel: break
+            case .list, .cancel, .attach, .standalone: break
             }
         }
         return steps

@@ -227,6 +227,7 @@ struct WorkWorld: ~Copyable {
                 post(.ends(id, step, task), after: UInt64(generator.below(40)))
             case .cancel(let id): cancel(id)
             case .report(let number, let reports): receive(number, reports)
+            case .attach, .standalone: check(false, "there is no standalone container")
             }
         }
     }

@@ -7,6 +7,8 @@ package struct Assignment: Sendable {
     package private(set) var networks: SortedMap<NetworkID, Network> = SortedMap()
     /// The addresses and ports of the tasks' services, and of all that publish ports on every node.
     package private(set) var services: SortedMap<ServiceID, ServiceAddresses> = SortedMap()
+    /// All services on the networks of live tasks; a leader of an earlier version sends none.
+    package private(set) var names: SortedMap<NetworkID, NetworkNames> = SortedMap()
     /// The node's own address on the ingress network; nil until there is one.
     package private(set) var mesh: TaskAttachment?
     /// What the node's next containers need of secrets and configs.
@@ -63,6 +65,11 @@ package struct Assignment: Sendable {
         for task in change.tasks { tasks[task.id] = task }
         for network in change.networks { networks[network.id] = network }
         for service in change.services { services[service.id] = service }
+        for new in change.names {
+            var known = names[new.network] ?? NetworkNames(network: new.network)
+            known.apply(new)
+            names[new.network] = known
+        }
         if let mesh = change.mesh { self.mesh = mesh.addresses.isEmpty ? nil : mesh }
         var usedNetworks: SortedSet<NetworkID> = SortedSet()
         if let mesh { usedNetworks.insert(mesh.network) }
@@ -72,6 +79,7 @@ package struct Assignment: Sendable {
             if let service = task.service { usedServices.insert(service) }
         }
         for (id, _) in networks where !usedNetworks.contains(id) { networks[id] = nil }
+        for (id, _) in names where !usedNetworks.contains(id) { names[id] = nil }
         for (id, service) in services where !service.hasIngressPort && !usedServices.contains(id) {
             services[id] = nil
         }
@@ -94,6 +102,8 @@ package struct AssignmentChange: Hashable, Sendable {
     ///
     /// One without ports is forgotten unless the node has tasks of it.
     package var services: [ServiceAddresses] = []
+    /// Services on the node's networks that it does not know, or whose names have changed.
+    package var names: [NetworkNames] = []
     /// The node's place on the ingress network, if it has changed; without an address if there is
     /// none any more.
     package var mesh: TaskAttachment?
@@ -123,6 +133,7 @@ package struct AssignmentChange: Hashable, Sendable {
 
     var isEmpty: Bool {
         tasks.isEmpty && removed.isEmpty && networks.isEmpty && services.isEmpty && mesh == nil
+            && names.isEmpty
     }
 }
 

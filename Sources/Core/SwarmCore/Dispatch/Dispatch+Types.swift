@@ -115,10 +115,14 @@ extension Dispatch {
         var changedNodes: Set<NodeID> = []
         /// Services whose published ports may have changed since, which concerns all nodes.
         var changedServices: Set<ServiceID> = []
+        /// Services whose names or virtual IPs may have changed since.
+        var renamedServices: Set<ServiceID> = []
         /// No change is sent before.
         var due = Moment.zero
 
-        var isEmpty: Bool { changedNodes.isEmpty && changedServices.isEmpty }
+        var isEmpty: Bool {
+            changedNodes.isEmpty && changedServices.isEmpty && renamedServices.isEmpty
+        }
     }
 
     struct Link {

@@ -101,6 +101,7 @@ package struct Dispatch: ~Copyable, Engine {
             news.changedServices.formUnion(
                 news.sent.publishers.map(\.key) + new.publishers.map(\.key)
             )
+            news.renamedServices.formUnion(news.sent.services.map(\.key) + new.services.map(\.key))
             for node in sessions.keys.sorted() {
                 if new.find(node) == nil { expel(node) } else { news.changedNodes.insert(node) }
                 compareRole(of: node)
@@ -143,6 +144,11 @@ package struct Dispatch: ~Copyable, Engine {
                 if let node = task.node, sessions[node] != nil { news.changedNodes.insert(node) }
             }
         case .service(let step):
+            if let id = (step.new ?? step.old)?.value.id,
+                step.old?.value.names ?? [:] != step.new?.value.names ?? [:]
+            {
+                news.renamedServices.insert(id)
+            }
             let old = step.old.map { ServiceAddresses(of: $0.value) }
             let new = step.new.map { ServiceAddresses(of: $0.value) }
             guard let id = (new ?? old)?.id, old != new else { return }
@@ -169,18 +175,21 @@ package struct Dispatch: ~Copyable, Engine {
     private mutating func sendChanges(at now: Moment) {
         // Made once for all nodes: there may be thousands of services.
         let ports = state.republished(since: news.sent, among: news.changedServices)
-        for node in ports.isEmpty ? news.changedNodes.sorted() : sessions.keys.sorted() {
+        var names = NameNews(from: news.sent, to: state, renamed: news.renamedServices)
+        let nodes = news.changedNodes.union(names.byNode.keys)
+        for node in ports.isEmpty ? nodes.sorted() : sessions.keys.sorted() {
             guard let link = sessions[node] else { continue }
             var change = AssignmentChange()
             if news.changedNodes.contains(node) {
-                change = AssignmentChange(
-                    from: Assignment(of: node, in: news.sent, beside: SortedMap()),
-                    to: Assignment(of: node, in: state, beside: SortedMap())
-                )
+                let old = Assignment(of: node, in: news.sent, beside: SortedMap())
+                let new = Assignment(of: node, in: state, beside: SortedMap())
+                change = AssignmentChange(from: old, to: new)
+                change.names = names.names(for: new, after: old)
                 change.services.removeAll { state.publishers[$0.id] != nil }
                 change.files = TaskFiles(of: change.tasks, in: state)
             }
             change.services += ports
+            change.names += names.byNode[node] ?? []
             if !change.isEmpty { put(.send(link, .assign(change))) }
         }
         news = News()
@@ -334,7 +343,10 @@ package struct Dispatch: ~Copyable, Engine {
         put(.registered(node, address: address))
         if let description = hello.description { describe(node, description, on: id) }
         put(.send(id, .welcome(welcome)))
-        var all = AssignmentChange(from: Assignment(), to: Assignment(of: node, in: state))
+        let assignment = Assignment(of: node, in: state)
+        var names = NameNews(from: state, to: state, renamed: [])
+        var all = AssignmentChange(from: Assignment(), to: assignment)
+        all.names = names.names(for: assignment, after: Assignment())
         all.isComplete = true
         all.files = TaskFiles(of: all.tasks, in: state)
         put(.send(id, .assign(all)))

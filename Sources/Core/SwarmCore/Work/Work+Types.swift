@@ -27,6 +27,10 @@ extension Work {
         case reported(UInt64)
         /// The report did not reach the managers.
         case unreported(UInt64)
+        /// All standalone containers of this node; those that are missing lose their networks.
+        case standalone([StandaloneTask])
+        /// An event: a container that is no task's has started, ended or was removed.
+        case touched(container: String)
         /// The node leaves its swarm: all containers are killed and removed.
         case leave
     }
@@ -40,6 +44,10 @@ extension Work {
         case cancel(StepID)
         /// Send these statuses to the managers.
         case report(UInt64, [TaskReport])
+        /// Ask the managers for exactly these addresses of standalone containers.
+        case attach([AttachmentRequest])
+        /// Tell the user who waits for a standalone container.
+        case standalone(TaskID, StandaloneReport)
     }
 
     package enum WakeReason: Hashable, Sendable {

@@ -19,11 +19,14 @@ import HeapModule
 /// - A task's end is reported once its interfaces are removed, so that its addresses are free.
 /// - The container of an ended task stays for its logs until managers delete the task.
 /// - Tasks that wait for the same image share one pull.
+/// - Standalone containers take the same steps when their users start them (`StandaloneWork`).
 /// - Reports are sent in batches and repeated until managers have applied them.
 ///
 /// The driver carries out steps and passes on each result. It has no rules of its own, and this
 /// engine has no clock and no connection.
 package struct Work: ~Copyable, Engine {
+    private static let pausePrefix = "waggle-net-"
+
     private let rules: Rules
     private var runs: [TaskID: TaskRun] = [:]
     private var reports = ReportQueue()
@@ -34,11 +37,10 @@ package struct Work: ~Copyable, Engine {
     private var problem = ""
     /// The number of the newest list.
     private var lists: UInt64 = 0
-    /// Containers that were created while the list was made.
-    private var early: [ListedContainer] = []
     /// Whether a complete set of tasks has arrived; before that no container is a stranger.
     private var isAssigned = false
     private var isLeaving = false
+    private var standalone = StandaloneWork()
     /// Until then no task gets new connections, so it need not be drained.
     private var idleUntil = Moment.zero
     /// Tasks whose next step has to be found.
@@ -49,7 +51,8 @@ package struct Work: ~Copyable, Engine {
 
     private enum Link {
         case away
-        case listing
+        /// With the containers that were created meanwhile.
+        case listing(early: [ListedContainer])
         case here
     }
 
@@ -82,7 +85,13 @@ package struct Work: ~Copyable, Engine {
     }
 
     /// The name of the container that holds a task's network namespace.
-    package static func networkContainerName(of task: TaskID) -> String { "waggle-net-\(task)" }
+    package static func networkContainerName(of task: TaskID) -> String { "\(pausePrefix)\(task)" }
+
+    /// The task of a pause container with that name.
+    package static func task(ofNetworkContainer name: String) -> TaskID? {
+        let name = name.drop { $0 == "/" }
+        return name.hasPrefix(pausePrefix) ? TaskID(name.dropFirst(pausePrefix.count)) : nil
+    }
 
     /// Whether nothing of any task is left; false while the engine is away.
     package var isEmpty: Bool {
@@ -98,8 +107,11 @@ package struct Work: ~Copyable, Engine {
         switch input {
         // A node that leaves takes no tasks, which its last orders still have.
         case .assigned where isLeaving, .changed where isLeaving: break
-        case .assigned(let tasks): assign(tasks, at: now)
+        case .assigned(let tasks):
+            standalone.grant(tasks, deleted: [], isComplete: true)
+            assign(tasks, at: now)
         case .changed(let tasks, let deleted):
+            standalone.grant(tasks, deleted: deleted, isComplete: false)
             for task in tasks { take(task, at: now) }
             for id in deleted { forsake(id) }
         case .connected:
@@ -112,7 +124,11 @@ package struct Work: ~Copyable, Engine {
             for id in runs.keys.sorted() { explain(id, problem, at: now) }
         case .listed(let number, let containers):
             if number == lists { compare(containers) }
-        case .ended(let id, let end): finish(id, end, at: now)
+        case .ended(let id, let end):
+            standalone.finish(id, end, at: now, rules)
+            finish(id, end, at: now)
+        case .standalone(let tasks): standalone.take(tasks)
+        case .touched(let container): standalone.doubt(container: container)
         case .seen(let container, let state): see(container, state)
         case .appeared(let container): notice(container)
         case .isolated(let isIsolated):
@@ -140,7 +156,7 @@ package struct Work: ~Copyable, Engine {
     }
 
     package var nextWake: (moment: Moment, reason: WakeReason)? {
-        let step = timers.min?.moment
+        let step = [timers.min?.moment, standalone.nextWake].compactMap { $0 }.min()
         guard let report = reports.nextWake else { return step.map { ($0, .step) } }
         if let step, step <= report { return (step, .step) }
         return (report, .report)
@@ -151,6 +167,9 @@ package struct Work: ~Copyable, Engine {
     /// Begins every step that may begin now, and the next report.
     private mutating func settle(at now: Moment) {
         while let id = takeChanged() { advance(id, at: now) }
+        if case .here = link { standalone.advance(at: now, rules, &steps.number) }
+        outputs.append(contentsOf: standalone.outputs)
+        standalone.outputs = []
         if let (number, batch) = reports.next(&runs, at: now, rules) {
             outputs.append(.report(number, batch))
         }
@@ -230,8 +249,7 @@ package struct Work: ~Copyable, Engine {
 
     private mutating func connect() {
         disconnect()
-        link = .listing
-        early = []
+        link = .listing(early: [])
         lists += 1
         outputs.append(.list(lists))
     }
@@ -239,6 +257,7 @@ package struct Work: ~Copyable, Engine {
     /// Gives up all steps on the engine, whose outcomes are unknown.
     private mutating func disconnect() {
         link = .away
+        standalone.disconnect()
         for id in runs.keys.sorted() {
             if let step = runs[id]?.running?.step, !step.isLocal { cancel(id) }
         }
@@ -267,7 +286,7 @@ package struct Work: ~Copyable, Engine {
     }
 
     private mutating func compare(_ containers: [ListedContainer]) {
-        guard case .listing = link else { return }
+        guard case .listing(let early) = link else { return }
         link = .here
         for id in runs.keys.sorted() {
             runs[id]?.network = .none
@@ -275,7 +294,6 @@ package struct Work: ~Copyable, Engine {
             changed.append(id)
         }
         for container in containers + early { find(container) }
-        early = []
     }
 
     private mutating func find(_ container: ListedContainer) {
@@ -291,7 +309,7 @@ package struct Work: ~Copyable, Engine {
 
     /// Takes over a container that a step has created after it was given up.
     private mutating func notice(_ container: ListedContainer) {
-        if case .listing = link { early.append(container) }
+        if case .listing(let early) = link { link = .listing(early: early + [container]) }
         guard case .here = link else { return }
         if let run = runs[container.task] {
             let known = container.role == .network ? run.network : run.container
@@ -396,10 +414,8 @@ package struct Work: ~Copyable, Engine {
     private mutating func expire(_ id: TaskID, at now: Moment) {
         guard let running = runs[id]?.running, running.limit <= now else { return }
         let step = StepID(task: id, number: running.number)
-        let seconds = rules.limitMilliseconds(running.step) / 1_000
         outputs.append(.cancel(step))
-        let failure = Failure(.unknown, "\(running.step.subject) gave no answer in \(seconds) s")
-        finish(step, .failed(failure), at: now)
+        finish(step, .failed(rules.timeout(of: running.step)), at: now)
     }
 }
 

@@ -35,6 +35,11 @@ extension Work {
             min(retryMilliseconds << UInt64(min(max(count, 1) - 1, 20)), retryMillisecondsMax)
         }
 
+        func timeout(of step: Step) -> Failure {
+            let seconds = limitMilliseconds(step) / 1_000
+            return Failure(.unknown, "\(step.subject) gave no answer in \(seconds) s")
+        }
+
         func limitMilliseconds(_ step: Step) -> UInt64 {
             switch step {
             case .pull: pullMilliseconds

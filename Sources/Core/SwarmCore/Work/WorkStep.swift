@@ -113,6 +113,8 @@ package struct ContainerSight: Hashable, Sendable {
 
     package var id: String
     package var state: State
+    /// Whether its restart policy has failed to start it, since its pause container was stopped.
+    package var isDue = false
 
     package init(id: String, state: State) {
         self.id = id

@@ -39,6 +39,7 @@ extension Explanation {
         let why =
             switch task.condition {
             case .active: isChosen ? "" : ": its service stands with another address"
+            case .starting: ": it is not healthy yet"
             case .drained: ": it is drained, because it stops or a command said so"
             case .suspected: ": its node does not answer"
             }

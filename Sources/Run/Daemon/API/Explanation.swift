@@ -23,7 +23,7 @@ enum Explanation {
             )
         ]
         steps += found.map(step)
-        let set = records(found, type, state.registry)
+        let set = records(found, type, verdict, view, state.registry)
         let outcome = self.outcome(verdict, of: name, view, set)
         steps += outcome.steps
         steps += further(verdict, type, name, view, state)
@@ -175,13 +175,20 @@ enum Explanation {
     private static func records(
         _ steps: [SearchStep],
         _ type: RecordType,
+        _ verdict: Verdict,
+        _ view: View,
         _ registry: borrowing Registry
     ) -> RecordSet? {
+        // The search goes on after a network that has the name, for one of the client's own stack.
+        var source: DomainName?
+        if case .answer(let handle) = verdict, case .network(let index) = handle.table {
+            source = view.networks[index].name
+        }
         var records: NameRecords?
         var chosen = type
         for step in steps {
             switch step {
-            case .lookedUp(let name, let network, found: true):
+            case .lookedUp(let name, let network, found: true) where source ?? network == network:
                 records = registry.records(of: name, in: network)
             case .zone(let name, found: true), .apex(let name):
                 records = registry.zone.names[name]
@@ -189,7 +196,7 @@ enum Explanation {
             default: break
             }
         }
-        return records?.sets.first { $0.type == chosen }
+        return records?.sets(for: view).first { $0.type == chosen }
     }
 
     private static func answers(_ set: RecordSet?, of name: DomainName) -> [String] {

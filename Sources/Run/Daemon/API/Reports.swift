@@ -122,11 +122,11 @@ enum Reports {
         var reports: [RecordReport] = []
         for name in network.map({ [$0] }) ?? state.registry.networks.keys.sorted() {
             var seen: Set<[String]> = []
-            let derivation = NetworkRecords(network: name, policy: state.registry.policy)
+            let derivation = state.registry.derivation(of: name)
             let endpoints = state.registry.allEndpoints(in: name)
             let settlement = ServiceSettlement(endpoints)
             for endpoint in endpoints {
-                let isOverruled = settlement.overrules(endpoint)
+                let isOverruled = derivation.overrules(endpoint, settlement)
                 for owner in Set(derivation.names(of: endpoint)).sorted() {
                     reports += self.reports(
                         owner,
@@ -159,12 +159,12 @@ enum Reports {
         _ state: borrowing ControlState
     ) -> [RecordReport] {
         var seen: Set<[String]> = []
-        let derivation = NetworkRecords(network: network, policy: state.registry.policy)
+        let derivation = state.registry.derivation(of: network)
         let sources = state.registry.sources(of: name, in: network)
         let settlement = ServiceSettlement(sources)
         var reports: [RecordReport] = []
         for endpoint in sources {
-            let isOverruled = settlement.overrules(endpoint)
+            let isOverruled = derivation.overrules(endpoint, settlement)
             reports += self.reports(name, from: endpoint, by: derivation, isOverruled, &seen, state)
         }
         if let whole = try? DomainName(name, under: network),

@@ -56,6 +56,7 @@ enum RequestMapping {
         sandbox.isInternal = request.isInternal
         sandbox.redirect = request.redirect
         sandbox.files = request.files
+        sandbox.owner = request.owner
         sandbox.origin = origin
         return sandbox
     }
@@ -137,6 +138,7 @@ enum RequestMapping {
         request.isInternal = sandbox.isInternal
         request.redirect = sandbox.redirect
         request.files = sandbox.files
+        request.owner = sandbox.owner
         return request
     }
 

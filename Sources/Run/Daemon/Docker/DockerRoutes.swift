@@ -21,6 +21,7 @@ struct DockerRoutes: Sendable {
 
     private let swarm: SwarmService
     private let access: EngineAccess
+    private let containers: ContainerRoutes
     /// Of every response.
     private let headers: [DockerReply.Header]
 
@@ -30,6 +31,7 @@ struct DockerRoutes: Sendable {
         var node = DockerNode()
         node.machine = swarm.settings.machine
         headers = DockerAPI.headers(node)
+        containers = ContainerRoutes(swarm, headers: headers)
     }
 
     func answer(_ request: APIRequest, _ input: APIInput) async -> APIAnswer {
@@ -41,7 +43,7 @@ struct DockerRoutes: Sendable {
             return whole(.failure(error))
         }
         guard DockerAPI.concernsSwarm(docker.path) else {
-            return await pass(request, docker, input)
+            return await pass(request, input)
         }
         let manager = swarm.manager
         var state = manager?.state ?? ClusterState()
@@ -51,7 +53,8 @@ struct DockerRoutes: Sendable {
             state = newest ?? manager.state
             isOutdated = newest == nil
         }
-        let node = await swarm.node()
+        var node = await swarm.node()
+        if docker.method == "POST" { node.socketDirectories = swarm.host.around.socket.directories }
         var ids = IDGenerator(seed: KernelRandom.uint64())
         let answer = DockerAPI.answer(
             docker,
@@ -69,16 +72,30 @@ struct DockerRoutes: Sendable {
         case .order(let order): return whole(await swarm.execute(order))
         case .logs(let request): return swarm.logs(request)
         case .events(let wanted):
-            guard let manager else { return await pass(request, docker, input) }
+            let all: [(any EventSource)?] = [manager?.events, swarm.networks?.tasks.events]
             var begin: (@Sendable () async throws -> HTTPCall)?
             if let engine = try? await swarm.engineLink.proxy(within: .seconds(3)) {
                 begin = { try await engine.begin(request, docker) }
             }
-            return SwarmEvents(history: manager.events, request: wanted, engine: begin).answer
-        case .engine: return await pass(request, docker, input)
+            if manager == nil, begin == nil { return await pass(request, input) }
+            return SwarmEvents(
+                sources: all.compactMap { $0 },
+                containers: { [swarm] in swarm.containers },
+                request: wanted,
+                engine: begin
+            ).answer
+        case .engine: return await pass(request, input)
         case .merge(let merge):
             async let engine = (try? swarm.engineLink.proxy(within: merge.patience))?
                 .reply(to: request, docker, within: merge.patience)
+            if docker.path == ["info"], node.membership != .inactive {
+                async let pauses = (try? swarm.engineLink.proxy(within: merge.patience))?
+                    .containers(labelled: ContainerLabel.network, within: merge.patience)
+                let info = merge.reply(await engine, []).json ?? .null
+                return whole(
+                    .json(LocalContainers.describe(info: info, without: await pauses ?? []))
+                )
+            }
             if merge.commands.isEmpty { return whole(merge.reply(await engine, [])) }
             let engineReply = await engine
             let reply = await propose(merge.commands, to: manager) { outcomes in
@@ -110,28 +127,9 @@ struct DockerRoutes: Sendable {
 
     // MARK: The engine
 
-    private func pass(
-        _ request: APIRequest,
-        _ docker: DockerRequest,
-        _ input: APIInput
-    ) async -> APIAnswer {
+    private func pass(_ request: APIRequest, _ input: APIInput) async -> APIAnswer {
         do throws(DockerFault) {
-            let engine = try await swarm.engineLink.proxy()
-            let older = try OlderEngineRequest(docker, engine: engine.versions.upperBound)
-            if docker.path.first == "containers" {
-                if docker.method == "POST", docker.path == ["containers", "prune"],
-                    let reply = try await engine.prune(docker)
-                {
-                    return whole(reply)
-                }
-                if let containers = swarm.networks?.standalone,
-                    let reply = await containers.answer(request, docker, engine)
-                {
-                    return whole(reply)
-                }
-            }
-            if let older { return whole(await engine.reply(to: older, of: request)) }
-            return await engine.pass(request, docker, input)
+            return try await containers.answer(request, input, try await swarm.engineLink.proxy())
         } catch {
             return whole(.failure(error))
         }

@@ -1,4 +1,3 @@
-import Agent
 import DockerWire
 import HTTPAPI
 import JSONWire
@@ -69,7 +68,27 @@ extension EngineProxy {
             .compactMap { $0["Subnet"]?.stringValue }
     }
 
-    private func call(
+    /// A container by its name or id; nil if there is none.
+    func inspect(_ name: String) async -> JSONValue? {
+        let reply = await call("GET", ["containers", name, "json"])
+        return reply.status == 200 ? reply.json : nil
+    }
+
+    /// All containers with a label; empty if the engine does not answer in time.
+    func containers(labelled label: String, within limit: Duration = timeout) async -> [JSONValue] {
+        let filters: JSONValue = ["label": [.string(label)]]
+        let query: [APIRequest.Parameter] = [.init("all", "1"), .init("filters", "\(filters)")]
+        return await call("GET", ["containers", "json"], query, within: limit).json?.arrayValue
+            ?? []
+    }
+
+    /// Passes on a user's request and returns the whole reply.
+    func send(_ request: APIRequest, within limit: Duration = timeout) async -> DockerReply {
+        guard let docker = try? DockerRequest(request) else { return .noAnswer }
+        return await reply(to: request, docker, within: limit) ?? .noAnswer
+    }
+
+    func call(
         _ method: String,
         _ path: [String],
         _ query: [APIRequest.Parameter] = [],
@@ -78,13 +97,6 @@ extension EngineProxy {
     ) async -> DockerReply {
         var request = APIRequest(method: method, path: path, query: query, body: body?.bytes ?? [])
         if body != nil { request.headers = [APIHeader("Content-Type", "application/json")] }
-        guard let docker = try? DockerRequest(request) else { return .noAnswer }
-        return await reply(to: request, docker, within: limit) ?? .noAnswer
+        return await send(request, within: limit)
     }
-}
-
-extension DockerReply {
-    fileprivate static let noAnswer = failure(
-        DockerFault(503, "the container engine gave no answer")
-    )
 }

@@ -4,7 +4,7 @@ import SwarmCore
 import Synchronization
 
 /// The latest changes of the swarm's objects, for `docker events`.
-final class EventHistory: Sendable {
+final class EventHistory: EventSource {
     /// As many as Docker keeps.
     private static let countMax = 256
 
@@ -40,7 +40,6 @@ final class EventHistory: Sendable {
         if let count { self.count.publish(count) }
     }
 
-    /// The events after the first `seen`, as far as they are kept, and the number of all.
     func events(after seen: Int) -> ([SwarmEvent], count: Int) {
         let (changes, count) = content.withLock {
             ($0.changes.suffix(max(0, $0.count - seen)), $0.count)

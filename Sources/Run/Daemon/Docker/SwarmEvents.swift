@@ -8,7 +8,9 @@ import SwarmCore
 
 /// The events of the swarm and of this node's container engine, as one stream.
 struct SwarmEvents: Sendable {
-    let history: EventHistory
+    let sources: [any EventSource]
+    /// What the node knows of its containers at the moment.
+    let containers: @Sendable () -> LocalContainers
     let request: EventRequest
     /// Asks the engine for its own events; nil without one.
     let engine: (@Sendable () async throws -> HTTPCall)?
@@ -19,12 +21,16 @@ struct SwarmEvents: Sendable {
             try await withThrowingDiscardingTaskGroup { group in
                 if let engine {
                     group.addTask {
-                        try await Self.copy(try await engine(), to: output)
+                        try await copy(try await engine(), to: output)
                         try checkEnd()
                     }
                 }
-                try await write(to: output)
-                try checkEnd()
+                for source in sources {
+                    group.addTask {
+                        try await write(source, to: output)
+                        try checkEnd()
+                    }
+                }
             }
         }
     }
@@ -37,28 +43,26 @@ struct SwarmEvents: Sendable {
     }
 
     /// Copies whole lines, so that the swarm's events stand between them.
-    ///
-    /// Those of containers that only hold a task's network are left out, as in lists.
-    private static func copy(_ call: HTTPCall, to output: APIOutput) async throws {
+    private func copy(_ call: HTTPCall, to output: APIOutput) async throws {
         defer { call.close() }
         _ = try await call.head()
         var lines = JSONLines(call)
         while let event = try await lines.next() {
-            if event["Actor"]?["Attributes"]?[ContainerLabel.network] != nil { continue }
+            guard let event = containers().describe(event: event) else { continue }
             try await output.write(event.bytes + [0x0a])
         }
     }
 
-    private func write(to output: APIOutput) async throws {
+    private func write(_ history: any EventSource, to output: APIOutput) async throws {
         let first = request.since == nil ? history.count.value : 0
-        let next = try await write(after: first, to: output)
+        let next = try await write(history, after: first, to: output)
         let left = request.until.map { $0.nanoseconds - Timestamp.now.nanoseconds } ?? .max
         if left <= 0 { return }
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask {
                 var seen = next
                 for await _ in history.count.values() {
-                    seen = try await write(after: seen, to: output)
+                    seen = try await write(history, after: seen, to: output)
                 }
             }
             // The client asked for the events until then.
@@ -69,7 +73,11 @@ struct SwarmEvents: Sendable {
     }
 
     /// Returns the number of events so far.
-    private func write(after seen: Int, to output: APIOutput) async throws -> Int {
+    private func write(
+        _ history: any EventSource,
+        after seen: Int,
+        to output: APIOutput
+    ) async throws -> Int {
         let (events, count) = history.events(after: seen)
         for event in events {
             if let line = request.line(for: event) { try await output.write(line) }

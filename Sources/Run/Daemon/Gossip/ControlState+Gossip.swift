@@ -50,6 +50,7 @@ extension ControlState {
 
     /// Forgets the swarm's networks.
     mutating func forgetSwarm() {
+        follow(registry.declare([:]))
         follow(registry.follow(swarm: []))
         change { $0 = SwarmTables() }
     }

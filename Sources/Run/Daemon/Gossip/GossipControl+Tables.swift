@@ -37,15 +37,17 @@ extension GossipControl {
         }
     }
 
-    /// Takes a container's addresses back once other nodes no longer need their way to them.
-    nonisolated func removeOwnPeers(
-        _ peers: [(endpoint: String, network: String)],
-        after delay: Duration
+    /// Takes a container's address back later, unless it is in use again by then.
+    func removeOwnPeer(
+        _ endpoint: String,
+        on network: String,
+        after delay: Duration,
+        unless isInUse: @escaping @Sendable () -> Bool
     ) {
         Task {
-            // Other nodes do not confirm that their connections have ended, so this waits.
+            // Until then, other nodes still send to the address.
             try await Task.sleep(for: delay)
-            for peer in peers { try await removeOwnPeer(peer.endpoint, on: peer.network) }
+            if !isInUse() { try await removeOwnPeer(endpoint, on: network) }
         }
     }
 

@@ -19,7 +19,6 @@ final class MemberNetworks: NodeNetworks {
     private let node: RunningNode
     private let around: SwarmHost.Surroundings
     private let backends = Watched<Backends?>(nil)
-    private let containers = Late<StandaloneContainers>()
     /// The data plane's restorations that were logged.
     private let restorations = Atomic(0)
 
@@ -32,26 +31,17 @@ final class MemberNetworks: NodeNetworks {
     var plane: DataPlane { tasks.plane }
     var hooks: AgentHooks { tasks.hooks }
     var problem: String? { tasks.problem }
-    /// Nil without a container engine.
-    var standalone: StandaloneContainers? { containers.value }
+    var standalone: StandaloneContainers { tasks.standalone }
     private var logger: Logger { around.logger }
 
-    func release() async { await standalone?.leaveSwarm() }
+    func release() async { await standalone.leaveSwarm() }
 
     // MARK: News
 
-    func run(with agent: Agent) async {
+    func run() async {
         if node.member == nil { return }
-        let standalone = StandaloneContainers(
-            agent: agent,
-            connections: tasks,
-            node: node,
-            logger: logger
-        )
-        containers.set(standalone)
         let post: @Sendable (NetworkUpkeep.Input) -> Void = { [node] in node.post(.network($0)) }
         await withDiscardingTaskGroup { [self] group in
-            group.addTask { await standalone.run() }
             for await state in tasks.readiness.values() where state.isReady { break }
             group.addTask {
                 for await new in self.backends.values() { new.map { post(.backends($0)) } }
@@ -108,6 +98,7 @@ final class MemberNetworks: NodeNetworks {
 
     private func update(_ plan: NodePlan) async throws -> [OverlayProblem]? {
         var found: [OverlayProblem]?
+        defer { tasks.names.declareServices() }
         // First what must not wait: a task that leaves is stopped soon.
         if let new = plan.balance {
             found = await plane.setServices(new.services, ports: new.ports, dead: new.dead)
@@ -149,8 +140,10 @@ final class MemberNetworks: NodeNetworks {
 
     private func prepare() async throws {
         let orders = node.orders.value
+        tasks.names.declareServices()
         do {
-            try tasks.folders.removeAll(but: orders.assignment?.allTasks ?? [])
+            let known = (orders.assignment?.allTasks ?? []).map(\.id)
+            try tasks.folders.removeAll(but: known + standalone.byContainer.values.map(\.id))
         } catch {
             logger.warning("secrets of earlier tasks are left", metadata: ["why": "\(error)"])
         }
@@ -201,11 +194,7 @@ final class MemberNetworks: NodeNetworks {
         let assignment = orders.assignment ?? Assignment()
         var networks: [OverlayNetwork] = []
         var containers: [AttachedContainer] = []
-        for task in assignment.allTasks where task.isLive {
-            guard let plan = TaskPlan(task, in: assignment),
-                let (pid, ports) = try await tasks.process(of: task)
-            else { continue }
-            let container = plan.container(pid: pid, ports: ports)
+        for (plan, container) in try await tasks.running(in: assignment) {
             try await tasks.tellOthers(of: "\(container.id)", container.legs)
             containers.append(container)
             networks += plan.networks.filter { new in !networks.contains { $0.id == new.id } }

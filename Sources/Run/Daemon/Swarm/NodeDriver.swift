@@ -28,7 +28,7 @@ package protocol NodeNetworks: Sendable {
     /// Why no container can be connected; nil if one can, or if that is not known yet.
     var problem: String? { get }
     /// Passes on what changes outside, until it is cancelled.
-    func run(with agent: Agent) async
+    func run() async
     /// Returns what does not work; nil if nothing was changed.
     func perform(_ job: NetworkUpkeep.Job) async throws -> [OverlayProblem]?
     /// Takes the networks from containers outside of services.

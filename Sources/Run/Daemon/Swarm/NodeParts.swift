@@ -38,7 +38,7 @@ final class NodeParts: Sendable {
             await withDiscardingTaskGroup { group in
                 if let agent {
                     group.addTask { await agent.run() }
-                    group.addTask { await networks.run(with: agent) }
+                    group.addTask { await networks.run() }
                 }
                 for await job in waiting {
                     group.addTask {

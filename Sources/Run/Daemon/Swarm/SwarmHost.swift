@@ -2,6 +2,7 @@ import Agent
 import Base
 import Configuration
 import DataPlane
+import DockerWire
 import Logging
 import Node
 import NodeStore
@@ -20,6 +21,8 @@ final class SwarmHost: NodeHost {
         let folder: SwarmFolder
         /// Where containers get their secrets and configs from.
         let runtimeDirectory: String
+        let machine: DockerNode.Machine
+        let socket: MountedSocket
         let logger: Logger
     }
 

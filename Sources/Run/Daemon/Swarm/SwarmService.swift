@@ -55,16 +55,26 @@ final class SwarmService: Sendable {
 
     // MARK: What this node knows
 
+    /// For the descriptions of this node's containers.
+    var containers: LocalContainers {
+        var containers = LocalContainers()
+        guard let parts = driver.status.parts else { return containers }
+        containers.assignment = parts.node.orders.value.assignment ?? Assignment()
+        containers.standalone = host.networks?.standalone.byContainer ?? [:]
+        containers.pauses = parts.agent?.pauses.tasks ?? [:]
+        for own in containers.standalone.values { own.pause.map { containers.pauses[$0] = own.id } }
+        return containers
+    }
+
     /// For `DockerAPI`.
     func node() async -> DockerNode {
         var node = DockerNode()
         let engine = await engineLink.look()
         node.machine = settings.machine
-        node.hiddenLabel = ContainerLabel.network
         node.machine.engineVersion = engine.version
         node.machine.engineProblem = engine.problem
         node.machine.engineHeaders = engine.features
-        node.containerPorts = await networks?.standalone?.ports ?? [:]
+        node.containers = containers
         let status = driver.status
         let orders = status.parts?.node.orders.value ?? NodeOrders()
         if let member = status.phase.activeMember {

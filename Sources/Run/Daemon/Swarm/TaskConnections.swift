@@ -3,18 +3,15 @@ import Base
 import DataPlane
 import DockerWire
 import Gossip
+import JSONWire
 import LinuxSystem
-import Names
+import Logging
 import Node
 import Overlay
 import SwarmCore
-import Synchronization
 
-/// Carries out a `TaskPlan`: interfaces by the data plane, a resolver and names by the control
-/// thread.
-///
-/// Sandboxes and endpoints are stored like those of a command, so names are answered while the
-/// daemon starts, before the container engine is asked.
+/// Carries out a `TaskPlan` for a task or a standalone container: interfaces by the data plane, a
+/// resolver and names by `TaskNames`.
 final class TaskConnections: Sendable {
     /// Whether the node's networks are prepared; the agent runs before that, to report exits.
     struct Readiness: Sendable {
@@ -25,46 +22,77 @@ final class TaskConnections: Sendable {
     }
 
     private static let cgroupBytesMax = 65_536
-    /// A holder's command line has each port that it publishes.
+    /// The pause containers of earlier versions have their ports in the command line.
     private static let commandBytesMax = 1 << 20
 
     let plane: DataPlane
     let folders: TaskFolders
+    let names: TaskNames
+    let standalone: StandaloneContainers
+    let events = NetworkEvents()
     let readiness = Watched(Readiness())
     private let node: RunningNode
-    private let loop: ControlLoop
-    private let gossip: GossipControl
-    /// The name of each task's sandbox; nil until those of an earlier run are known.
-    private let sandboxes = Mutex<[TaskID: String]?>(nil)
+    private let around: SwarmHost.Surroundings
 
     init(_ node: RunningNode, _ around: SwarmHost.Surroundings) {
         self.node = node
-        loop = around.loop
-        gossip = around.gossip
+        self.around = around
         // Other daemons on this machine have networks too.
         plane = DataPlane(DataPlaneSettings(scope: OverlayID("waggle-\("\(node.id)".prefix(8))")))
         folders = TaskFolders(of: node.id, in: around.runtimeDirectory)
+        names = TaskNames(node, around)
+        standalone = StandaloneContainers(node, around.folder, folders, around.logger)
     }
 
     private var assignment: Assignment { node.orders.value.assignment ?? Assignment() }
 
     /// What the agent calls for each task.
     var hooks: AgentHooks {
-        AgentHooks(
+        var hooks = AgentHooks(
             isOnHost: { [self] task in assignment.isOnHost(task) },
-            wire: { [self] task, pid in try await wire(TaskPlan(task, in: assignment), pid) },
+            wire: { [self] task, pid in try await wire(task, pid) },
             serve: { [self] task, pid in
-                try await serve(TaskPlan(task, in: assignment), of: task.id, pid)
+                if let plan = plan(task) { try await names.serve(plan, of: task.id, pid) }
             },
             place: { [self] task, node, more, owners in
                 let all = try ContainerFile.all(of: task, on: node, from: assignment.files)
-                return try folders.write((all + more).map(owners.onNode), for: task.id)
+                return try folders.write(
+                    (all + adjust(more, task)).map(owners.onNode),
+                    for: task.id
+                )
             },
             clear: { [self] task in try folders.remove(task) },
-            announce: { [self] task in try await announce(TaskPlan(task, in: assignment)) },
-            drain: { [self] task in try await drain(task) },
+            announce: { [self] task in try await announce(task, isStarting: false) },
+            drain: { [self] task in try await names.drain(task) },
             unwire: { [self] task in try await unwire(task) }
         )
+        hooks.introduce = { [self] task in try await announce(task, isStarting: true) }
+        hooks.adjust = { [around] body, task in
+            for warning in around.socket.warnings(body) {
+                around.logger.warning("\(warning)", metadata: ["task": "\(task.displayName)"])
+            }
+            let label = task.template.value.serviceAnnotations.labels[ContainerLabel.socket]
+            return around.socket.rewrite(body, serviceLabel: label)
+        }
+        hooks.connected = { [self] engine in try await standalone.find(in: engine) }
+        hooks.settled = { [self] id, report in standalone.note(report, of: id) }
+        return hooks
+    }
+
+    /// Nil for a task on the machine's own network, and for a container that was removed.
+    private func plan(_ task: SwarmTask) -> TaskPlan? {
+        if task.isAttachment { return standalone[task.id].map { TaskPlan($0, in: assignment) } }
+        let own = AgentNode(
+            id: node.id,
+            hostname: around.machine.name,
+            platform: around.machine.platform
+        )
+        return TaskPlan(task, in: assignment, hostname: own.hostname(of: task))
+    }
+
+    private func container(_ task: TaskID) -> AttachedContainer? {
+        let id = OverlayID(task)
+        return plane.tables.containers.first { $0.id == id }
     }
 
     /// Why no task can be connected; nil if one can, or if that is not known yet.
@@ -74,61 +102,131 @@ final class TaskConnections: Sendable {
         return cause.map { "cannot set up container networking: \($0)" }
     }
 
-    /// Connects the holder of a container outside of services, which has not started.
-    func connect(_ task: SwarmTask, _ standalone: TaskPlan.Standalone, _ pid: Int32) async throws {
-        let plan = TaskPlan(task, in: assignment, standalone: standalone)
-        _ = try await wire(plan, pid)
-        try await serve(plan, of: task.id, pid)
-        try await announce(plan)
-    }
-
     // MARK: Interfaces
 
-    /// Returns the ports of this node alone that lead to the task.
-    private func wire(_ plan: TaskPlan?, _ pid: Int32) async throws -> [PortConfig] {
+    /// Returns the ports of this node alone that lead to a service's task.
+    private func wire(_ task: SwarmTask, _ pid: Int32) async throws -> [PortConfig] {
         for await state in readiness.values() where state.isReady || state.problem != nil { break }
         guard readiness.value.isReady else {
             throw AgentHooks.NotReady(problem ?? "the node is stopping")
         }
-        guard let plan else { return [] }
+        let old = container(task.id)
+        if task.isAttachment { try await standalone.prepare(task.id, old?.hostPorts ?? [:], plane) }
+        guard let plan = plan(task) else { return [] }
         var ports = plan.hostPorts
         for place in ports.indices where ports[place].published == 0 {
-            ports[place].published = try await freePort(for: ports[place])
+            let taken = Set(ports.map(\.onNode))
+            let port = try await plane.freePort(ports[place].onNode.transport, besides: taken)
+            ports[place].published = UInt32(port.number)
         }
-        let container = plan.container(pid: pid, ports: ports)
-        try await plane.attach(container, to: plan.networks)
-        try await tellOthers(of: "\(container.id)", container.legs)
+        let new = plan.container(pid: pid, ports: ports)
+        if let port = plane.tables.portInUse(of: new) {
+            throw NodeFault(.conflict, "Bind for \(port) failed: port is already allocated")
+        }
+        try await plane.attach(new, to: plan.networks)
+        try await tellOthers(of: "\(new.id)", new.legs)
+        let gone = (old?.legs ?? []).filter { !new.legs.contains($0) }
+        try await withdraw(gone, of: task.id)
+        // A task that runs may have changed its files itself.
+        if task.status.container == nil { try writeFiles(plan, of: task, pid, without: gone) }
         return ports
     }
 
-    /// Chooses a port of the node that no program has.
-    func freePort(for port: PortConfig) async throws -> UInt32 {
-        UInt32(try await plane.freePort(port.onNode.transport).number)
+    private func writeFiles(
+        _ plan: TaskPlan,
+        of task: SwarmTask,
+        _ pid: Int32,
+        without gone: [ContainerLeg]
+    ) throws {
+        let files = NameFiles(plan, namespace: "\(NamespacePath(pid: pid))")
+        let hasPause = !task.isAttachment || standalone[task.id]?.pause != nil
+        do {
+            try files.write(
+                in: pid,
+                without: gone.map { .v4($0.address.address) },
+                setsResolver: hasPause
+            )
+        } catch {
+            // A task's resolv.conf names the resolver anyway, and a user may have mounted the files.
+            if task.isAttachment, hasPause { throw error }
+            around.logger.warning(
+                "cannot add a container's hostname to its /etc/hosts",
+                metadata: ["hostname": "\(plan.hostname)", "why": "\(error)"]
+            )
+        }
+        let podmanFiles = standalone.podmanFiles(of: task.id)
+        if !podmanFiles.isEmpty { try folders.renew(podmanFiles.map(files.adjust), for: task.id) }
+    }
+
+    private func adjust(_ files: [ContainerFile], _ task: SwarmTask) -> [ContainerFile] {
+        guard !files.isEmpty, let plan = plan(task), let own = container(task.id) else {
+            return files
+        }
+        return files.map(NameFiles(plan, namespace: "\(own.namespace)").adjust)
+    }
+
+    /// Gives a task its names; a healthy one also takes over the host ports of the one it replaces.
+    private func announce(_ task: SwarmTask, isStarting: Bool) async throws {
+        guard let plan = plan(task) else { return }
+        let endpoints = plan.endpoints(isStarting: isStarting)
+        if !endpoints.isEmpty || task.isAttachment {
+            try await names.announce(endpoints, of: task.id, isStarting: isStarting)
+        }
+        if isStarting || task.isAttachment { note(plan, of: task, isNews: true) }
+        guard !isStarting, !plan.hostPorts.isEmpty else { return }
+        let id = OverlayID(task.id)
+        _ = await plane.change { tables in
+            guard let place = tables.containers.firstIndex(where: { $0.id == id }) else { return }
+            let claim = plan.portClaim(after: tables.containers)
+            tables.containers[place].portClaim = claim
+        }
+    }
+
+    private func note(_ plan: TaskPlan, of task: SwarmTask, isNews: Bool) {
+        let container = standalone[task.id]?.container ?? task.status.container?.id ?? ""
+        events.connect(task.id, container, to: plan.attachments.map(\.network), isNews: isNews)
     }
 
     /// Removes the task's resolver, names, interfaces and secrets.
     private func unwire(_ task: TaskID) async throws {
         // A container that is removed while others are adopted would be added again.
         for await state in readiness.values() where !state.isAdopting { break }
-        let id = OverlayID(task)
-        let interfaces = plane.tables.containers.first { $0.id == id }?.legs ?? []
-        let pause = try await sandboxProcess(of: task)
-        try await change(task) { state, sandbox throws(ControlState.Failure) in
-            // Its endpoints end with it.
-            if let sandbox { try state.commit(.removeSandbox(sandbox)) }
+        let interfaces = container(task)?.legs ?? []
+        let pause = try await names.process(of: task)
+        try await names.remove(task)
+        if let pause, standalone[task].map({ $0.pause == nil }) == true {
+            // A container with its own namespace may run on, and must lose its interfaces at once.
+            _ = await plane.change { $0.containers.removeAll { $0.id == OverlayID(task) } }
+            let addresses = interfaces.map { IPAddress.v4($0.address.address) }
+            NameFiles.remove(addresses, in: pause)
         }
-        sandboxes.withLock { $0?[task] = nil }
-        _ = await plane.detach(id)
+        _ = await plane.detach(OverlayID(task))
         try folders.empty(task)
+        events.disconnect(task)
         // It ignores SIGTERM, so that a stopping task keeps its network. An engine that shuts down
         // takes no more requests, and would wait ten seconds for it.
         if let pause { ProcessWatch.kill(pid: pause, running: PauseImage.path) }
-        if interfaces.isEmpty { return }
         // Its addresses refuse connections for a while, so other nodes keep their way to them.
-        gossip.removeOwnPeers(
-            interfaces.map { ("\(id).\($0.network)", "\($0.network)") },
-            after: .milliseconds(AttachedContainer.lingerMilliseconds)
-        )
+        for network in interfaces.map(\.network) {
+            await around.gossip.removeOwnPeer(
+                "\(task).\(network)",
+                on: "\(network)",
+                after: .milliseconds(AttachedContainer.lingerMilliseconds),
+                unless: { [self] in networks(of: task).contains(network) }
+            )
+        }
+    }
+
+    private func networks(of task: TaskID) -> [OverlayID] {
+        container(task).flatMap { $0.hasEnded ? nil : $0.legs.map(\.network) } ?? []
+    }
+
+    /// Tells other nodes that a container has left networks, unless it is on them again by now.
+    private func withdraw(_ interfaces: [ContainerLeg], of task: TaskID) async throws {
+        let current = networks(of: task)
+        for network in interfaces.map(\.network) where !current.contains(network) {
+            try await around.gossip.removeOwnPeer("\(task).\(network)", on: "\(network)")
+        }
     }
 
     /// Tells other nodes that the container's addresses are on this node.
@@ -141,7 +239,7 @@ final class TaskConnections: Sendable {
                 hardwareAddress: interface.hardware.bytes,
                 tunnelAddress: tunnel
             )
-            try await gossip.setOwnPeer(
+            try await around.gossip.setOwnPeer(
                 "\(container).\(interface.network)",
                 on: "\(interface.network)",
                 peer
@@ -149,10 +247,38 @@ final class TaskConnections: Sendable {
         }
     }
 
+    // MARK: After a start of the daemon
+
+    /// The containers that still run, with their plans.
+    func running(in assignment: Assignment) async throws -> [(TaskPlan, AttachedContainer)] {
+        var found: [(TaskPlan, AttachedContainer)] = []
+        let records = standalone.byContainer.values.sorted { $0.id < $1.id }
+        for record in records where record.setup.name != "" {
+            guard let pid = try await names.process(of: record.id) else { continue }
+            let plan = TaskPlan(record, in: assignment)
+            events.connect(
+                record.id,
+                record.container,
+                to: plan.attachments.map(\.network),
+                isNews: false
+            )
+            found.append((plan, plan.container(pid: pid)))
+        }
+        for task in assignment.allTasks where task.isLive {
+            if found.contains(where: { $0.1.id == OverlayID(task.id) }) { continue }
+            guard let plan = TaskPlan(task, in: assignment, hostname: ""),
+                let (pid, ports) = try await process(of: task)
+            else { continue }
+            note(plan, of: task, isNews: false)
+            found.append((plan, plan.container(pid: pid, ports: ports)))
+        }
+        return found
+    }
+
     /// The process and the host ports of a task that ran before the daemon started.
     ///
     /// The numbers of processes are used again, so the process is checked.
-    func process(of task: SwarmTask) async throws -> (pid: Int32, ports: [PortConfig])? {
+    private func process(of task: SwarmTask) async throws -> (pid: Int32, ports: [PortConfig])? {
         guard task.isAttachment else {
             guard let container = task.status.container, container.pid > 0, container.id != ""
             else { return nil }
@@ -162,8 +288,8 @@ final class TaskConnections: Sendable {
             )
             return groups?.contains(container.id) == true ? (container.pid, task.status.ports) : nil
         }
-        // Managers do not know the ports of a container outside of services.
-        guard let pid = try await sandboxProcess(of: task.id),
+        // A standalone container of an earlier version, which `containers.json` does not have yet.
+        guard let pid = try await names.process(of: task.id),
             let line = try? TextFile.read(
                 path: "/proc/\(pid)/cmdline",
                 bytesMax: Self.commandBytesMax
@@ -172,83 +298,5 @@ final class TaskConnections: Sendable {
         let words = line.split(separator: "\0").map { String($0) }
         guard words.first == PauseImage.path else { return nil }
         return (pid, words.dropFirst().compactMap { PortConfig(argument: $0) })
-    }
-
-    // MARK: Names
-
-    private func serve(_ plan: TaskPlan?, of task: TaskID, _ pid: Int32) async throws {
-        guard let plan else { return }
-        // The first sandbox announces a network, which has its own id in gossip.
-        let (networks, request) = (plan.networkIDs, plan.sandbox(pid: pid))
-        if !networks.isEmpty { try await gossip.name(networks) }
-        try await change(task) { [self] state, old throws(ControlState.Failure) in
-            if let old {
-                if state.registry.sandboxes[old]?.place.processID == pid { return }
-                try state.commit(.removeSandbox(old))
-            }
-            try state.add(request)
-            sandboxes.withLock { $0?[task] = request.name }
-        }
-    }
-
-    private func announce(_ plan: TaskPlan?) async throws {
-        guard let endpoints = plan?.endpoints, !endpoints.isEmpty else { return }
-        try await change(nil) { state, _ throws(ControlState.Failure) in
-            let present = endpoints.compactMap(\.id).filter { state.registry.endpoints[$0] != nil }
-            for id in present { try state.commit(.removeEndpoint(id)) }
-            _ = try state.add(endpoints)
-        }
-    }
-
-    /// Takes the task out of answers while others of its service are there.
-    private func drain(_ task: TaskID) async throws {
-        try await change(task) { state, sandbox throws(ControlState.Failure) in
-            guard let sandbox else { return }
-            for endpoint in state.registry.endpoints(ofSandbox: sandbox) where !endpoint.drained {
-                try state.commit(.drainEndpoint(endpoint.id))
-            }
-        }
-    }
-
-    /// The pause process in whose namespace a task has its resolver.
-    private func sandboxProcess(of task: TaskID) async throws -> Int32? {
-        try await loop.perform { [self] state in
-            sandbox(of: task, in: state.registry).flatMap {
-                state.registry.sandboxes[$0]?.place.processID
-            }
-        }
-    }
-
-    private func sandbox(of task: TaskID, in registry: borrowing Registry) -> String? {
-        if sandboxes.withLock({ $0 == nil }) {
-            let found = registry.sandboxes.keys.compactMap { name in
-                TaskPlan.task(ofSandbox: name).map { ($0, name) }
-            }
-            sandboxes.withLock { $0 = Dictionary(found) { first, _ in first } }
-        }
-        // A sandbox also ends with its process.
-        guard let name = sandboxes.withLock({ $0?[task] }), registry.sandboxes[name] != nil else {
-            return nil
-        }
-        return name
-    }
-
-    /// Changes the node's names on the control thread; `body` gets the name of the task's sandbox.
-    private func change(
-        _ task: TaskID?,
-        _ body:
-            @escaping @Sendable (inout ControlState, String?) throws(ControlState.Failure) -> Void
-    ) async throws {
-        let failure = try await loop.perform { [self] state -> ControlState.Failure? in
-            var name: String?
-            if let task { name = sandbox(of: task, in: state.registry) }
-            do throws(ControlState.Failure) {
-                try body(&state, name)
-                return nil
-            } catch {
-                return error
-            }
-        }
-        if let failure { throw NodeFault(.failed, failure.message) }
     }
 }

@@ -73,9 +73,12 @@ struct ClusterCount: Sendable {
     /// The task is counted already.
     func crowd(_ task: SwarmTask, on node: NodeID) -> String? {
         guard let load = loads[node], task.isHere else { return nil }
-        let others = load.tasks.values.filter { $0.id != task.id && $0.isHere }
+        // The task that it replaces does not count.
+        let others = load.tasks.values.filter {
+            $0.isHere && ($0.service != task.service || $0.slot != task.slot)
+        }
         let most = task.template.value.spec.placement?.replicasMax ?? 0
-        let own = others.count { $0.service == task.service } + 1
+        let own = Set(others.filter { $0.service == task.service }.map(\.slot)).count + 1
         if most > 0, own > Int(most) {
             let service = task.service?.description ?? ""
             return "\(node) has \(own) tasks of \(service), at most \(most) may be"

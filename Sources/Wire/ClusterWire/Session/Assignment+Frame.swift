@@ -9,6 +9,7 @@ struct AssignmentRecord: WireMessage {
     var removed: [String] = []
     var networks: [Network] = []
     var services: [ServiceAddresses] = []
+    var names: [NetworkNames] = []
     var mesh: TaskAttachment?
     var files = TaskFiles()
 
@@ -31,6 +32,7 @@ struct AssignmentRecord: WireMessage {
         removed = change.removed.map(\.description)
         networks = change.networks
         services = change.services
+        names = change.names
         mesh = change.mesh
         if !isStored { files = change.files.forNode }
     }
@@ -45,6 +47,7 @@ struct AssignmentRecord: WireMessage {
         coder.message(7, &mesh)
         coder.messages(8, &files.secrets)
         coder.messages(9, &files.configs)
+        coder.messages(10, &names)
     }
 
     /// The change; `range` is where its fields were.
@@ -67,6 +70,7 @@ struct AssignmentRecord: WireMessage {
         }
         change.networks = networks
         change.services = services
+        change.names = names
         change.mesh = mesh
         change.files = files
         return change
@@ -131,6 +135,7 @@ extension Assignment {
         change.tasks = tasks.map(\.value)
         change.networks = networks.map(\.value)
         change.services = services.map(\.value)
+        change.names = names.map(\.value)
         change.mesh = mesh
         return StoredAssignment(change: AssignmentRecord(change, isStored: true)).wireBytes
     }
@@ -174,5 +179,27 @@ extension ServiceAddresses: WireMessage {
         coder.id(1, &id)
         coder.messages(2, &virtualIPs)
         coder.messages(3, &ports)
+    }
+}
+
+extension NetworkNames: WireMessage {
+    package static var empty: NetworkNames { NetworkNames(network: .none) }
+
+    package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
+        coder.id(1, &network)
+        coder.flag(2, &isComplete)
+        coder.messages(3, &services)
+    }
+}
+
+extension ServiceNames: WireMessage {
+    package static var empty: ServiceNames { ServiceNames(id: .none) }
+
+    package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
+        coder.id(1, &id)
+        coder.text(2, &name)
+        coder.texts(3, &aliases)
+        coder.text(4, &stack)
+        coder.address(5, &virtualIPs)
     }
 }

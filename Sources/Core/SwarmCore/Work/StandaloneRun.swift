@@ -1,0 +1,186 @@
+import Base
+
+/// A container outside of services that uses the swarm's networks; its user starts and stops it.
+package struct StandaloneTask: Hashable, Sendable {
+    package var id: TaskID
+    /// The id of the user's container.
+    package var container: String
+    /// The id of the pause container whose namespace it joins; nil if it has its own.
+    package var pause: String?
+    /// One for each of its networks of the swarm.
+    package var requests: [AttachmentRequest] = []
+    /// Whether its user is starting it, so that its networks have to be ready although it is stopped.
+    package var isHeld = false
+    /// Rises with each change; `StandaloneReport.settled` confirms it.
+    package var revision: UInt64 = 0
+    /// Rises when interfaces or names have to follow a change, such as a new name.
+    package var generation: UInt64 = 0
+
+    package init(id: TaskID, container: String) {
+        self.id = id
+        self.container = container
+    }
+}
+
+/// What has become of a standalone container.
+package enum StandaloneReport: Hashable, Sendable {
+    /// Its networks are as this revision says, or cannot be for this reason.
+    case settled(revision: UInt64, problem: String?)
+    /// Its interfaces, names and pause container are gone.
+    case removed
+}
+
+/// What a node knows of one standalone container, and its next step.
+///
+///     held or running → ask for addresses → start pause container → wire → serve → announce
+///     neither         → unwire → stop pause container → give the addresses back
+///     removed         → unwire → remove pause container
+struct StandaloneRun {
+    /// What the interfaces and names were made for.
+    private struct Wiring: Hashable {
+        let pid: Int32
+        let attachments: [TaskAttachment]
+        let generation: UInt64
+    }
+
+    var task: StandaloneTask
+    /// Whether the container is no longer one of the node's, though it may run on.
+    var isForsaken = false
+    var running: TaskRun.Running?
+    var attempts = TaskRun.Attempts()
+    /// The report that the driver has.
+    var reported: StandaloneReport?
+    /// Whether managers are asked for its addresses; nil until the engine has been asked.
+    private var wantsAddresses: Bool?
+    private var pause = TaskRun.Known.unseen(id: nil)
+    private var container = TaskRun.Known.unseen(id: nil)
+    private var ties = TaskRun.Ties(wired: .maybe, served: .maybe, announced: .maybe)
+    private var wiring: Wiring?
+    /// Why the current revision cannot be carried out.
+    private var problem: String?
+    private var isWaiting = false
+
+    init(_ task: StandaloneTask) { self.task = task }
+
+    private var isGone: Bool { isForsaken || container == .none }
+
+    /// What to tell once there is no next step; nil while it waits for managers.
+    var report: StandaloneReport? {
+        if isGone { return .removed }
+        return isWaiting ? nil : failure ?? .settled(revision: task.revision, problem: nil)
+    }
+
+    var failure: StandaloneReport? {
+        problem.map { .settled(revision: task.revision, problem: $0) }
+    }
+
+    /// What to ask managers for; until more is known, what they had granted before a restart.
+    func requests(granted grants: [TaskID: SwarmTask]) -> [AttachmentRequest] {
+        task.requests.filter { wantsAddresses ?? (grants[$0.task] != nil) }
+    }
+
+    mutating func change(to new: StandaloneTask) {
+        (task, problem, attempts) = (new, nil, TaskRun.Attempts())
+        doubt()
+    }
+
+    /// Lets the engine be asked about both containers.
+    mutating func doubt() {
+        (pause, container) = (.unseen(id: nil), .unseen(id: nil))
+        running?.isDoubtful = true
+    }
+
+    // MARK: Planning
+
+    /// `answers`: the managers' answer to each request, as far as there is one.
+    mutating func nextStep(answers: [SwarmTask?]) -> Work.Step? {
+        isWaiting = false
+        if pause.isUnseen || container.isUnseen {
+            return .look(network: task.pause ?? task.container, container: task.container)
+        }
+        let refusal = answers.first { $0?.observed == .rejected } ?? nil
+        if let refusal, problem == nil { problem = refusal.status.error }
+        if task.pause != nil, pause == .none { problem = "its pause container was removed" }
+        let isRunning = container.sight?.isRunning == true
+        let isStarting = (task.isHeld || container.sight?.isDue == true) && problem == nil
+        guard !isGone, isRunning || isStarting else { return stepToEnd() }
+        wantsAddresses = true
+        // A container that runs on has lost its network with its pause container.
+        if isRunning, pause.sight?.isRunning != true { return ties == .init() ? nil : .unwire }
+        if let id = task.pause, pause.sight?.isRunning != true {
+            wiring = nil
+            return .start(container: id)
+        }
+        isWaiting = answers.contains { $0 == nil }
+        // A container with its own namespace is connected after its start.
+        guard !isWaiting, let pid = pause.sight?.pid, pid > 0 else { return nil }
+        let wanted = Wiring(
+            pid: pid,
+            attachments: answers.flatMap { $0?.attachments ?? [] },
+            generation: task.generation
+        )
+        if wiring != wanted {
+            wiring = wanted
+            ties = TaskRun.Ties(wired: .maybe, served: .maybe, announced: .maybe)
+        }
+        if ties.wired != .yes { return .wire(pid: pid) }
+        if ties.served != .yes { return .serve(pid: pid) }
+        if ties.announced != .yes { return .announce }
+        return container.sight?.isDue == true && !task.isHeld
+            ? .start(container: task.container) : nil
+    }
+
+    private mutating func stepToEnd() -> Work.Step? {
+        wiring = nil
+        if ties != TaskRun.Ties() { return .unwire }
+        wantsAddresses = false
+        guard let id = task.pause, let sight = pause.sight else { return nil }
+        if isGone { return .removeNetworkContainer(id) }
+        return sight.isRunning ? .stop(container: id, graceSeconds: 0) : nil
+    }
+
+    /// The container as the steps of tasks take it.
+    var swarmTask: SwarmTask {
+        var template = TaskTemplate()
+        template.spec.runtime = .attachment(container: task.container)
+        var whole = SwarmTask(id: task.id, meta: Meta(), template: Shared(template))
+        whole.attachments = wiring?.attachments ?? []
+        return whole
+    }
+
+    // MARK: Results
+
+    mutating func finish(_ end: Work.StepEnd, at now: Moment, _ rules: Work.Rules) {
+        guard let running = running.take() else { return }
+        switch (running.step, end) {
+        case (let step, .failed(let failure)): return fail(step, failure, at: now, rules)
+        case (.look, .saw(let pause, let container)):
+            if running.isDoubtful { return }
+            self.pause = pause.map { .there($0) } ?? .none
+            self.container = container.map { .there($0) } ?? .none
+            return
+        case (.wire, _): ties.wired = .yes
+        case (.serve, _): ties.served = .yes
+        case (.announce, _): ties.announced = .yes
+        case (.unwire, _): ties = TaskRun.Ties()
+        case (.removeNetworkContainer, _): pause = .none
+        default: doubt()
+        }
+        attempts = TaskRun.Attempts()
+    }
+
+    private mutating func fail(
+        _ step: Work.Step,
+        _ failure: Work.Failure,
+        at now: Moment,
+        _ rules: Work.Rules
+    ) {
+        doubt()
+        attempts.failures += 1
+        attempts.notBefore = now.advanced(
+            milliseconds: rules.pause(afterFailures: attempts.failures)
+        )
+        let isLast = failure.kind == .final || attempts.failures >= rules.attemptsMax
+        if step.isForward, isLast, problem == nil { problem = failure.message }
+    }
+}

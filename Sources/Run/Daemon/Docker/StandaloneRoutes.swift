@@ -1,0 +1,332 @@
+import Agent
+import Base
+import DockerWire
+import HTTPAPI
+import JSONWire
+import LinuxSystem
+import Node
+import SwarmCore
+
+/// The requests that create, start and connect containers on networks of the swarm.
+///
+/// Each returns nil for a request that the engine answers alone.
+struct StandaloneRoutes: Sendable {
+    let containers: StandaloneContainers
+    let proxy: EngineProxy
+    /// Nil on a worker.
+    let state: ClusterState?
+
+    // MARK: Creating
+
+    func create(_ body: JSONValue, _ request: APIRequest) async throws -> DockerReply? {
+        guard let wanted = StandaloneRequest(body) else { return nil }
+        var (local, connections): ([JSONMember], [StandaloneContainer.Connection]) = ([], [])
+        for network in wanted.networks {
+            if await isLocal(network.key) {
+                local.append(network)
+            } else {
+                connections.append(try connection(network))
+            }
+        }
+        if connections.isEmpty { return nil }
+        try wanted.check()
+        let engine = try await containers.engine()
+        if engine.isPodman, !local.isEmpty { throw Self.podmanRefusal }
+        let id = Self.newID()
+        return try await containers.reserving(id) {
+            let pause = try await createPause(wanted, id, engine)
+            var user: String?
+            do {
+                let reply = try await createUser(wanted, id, in: pause, request, engine)
+                user = reply.json?["Id"]?.stringValue
+                var record = StandaloneContainer(id: id, container: user ?? "", pause: pause)
+                (record.mode, record.connections) = (wanted.mode, connections)
+                for network in local { try await join(network, record) }
+                _ = try await containers.add(record)
+                return reply
+            } catch {
+                // The client never learns of these containers.
+                for id in [user, pause].compactMap({ $0 }) {
+                    _ = await proxy.call("DELETE", ["containers", id], [.init("v", "1")])
+                }
+                try? containers.folders.remove(id)
+                throw error
+            }
+        }
+    }
+
+    private func createPause(
+        _ wanted: StandaloneRequest,
+        _ id: TaskID,
+        _ engine: EngineClient
+    ) async throws -> String {
+        let body = wanted.pause(
+            image: PauseImage.name,
+            program: PauseImage.path,
+            exposed: await engine.exposedPorts(of: wanted.body["Image"]?.stringValue ?? ""),
+            isPodman: engine.isPodman
+        )
+        let created = try await engine.withPauseImage { () throws(EngineFault) in
+            try await engine.post(
+                "/containers/create?name=\(Work.networkContainerName(of: id))",
+                body
+            )
+        }
+        guard let pause = created["Id"]?.stringValue else {
+            throw EngineFault.unreadable("a new container without Id")
+        }
+        return pause
+    }
+
+    private func createUser(
+        _ wanted: StandaloneRequest,
+        _ id: TaskID,
+        in pause: String,
+        _ request: APIRequest,
+        _ engine: EngineClient
+    ) async throws -> DockerReply {
+        var body = wanted.container(in: pause)
+        if engine.isPodman {
+            let files = try containers.folders.write(Podman.files(like: wanted.host), for: id)
+            let binds = wanted.host["Binds"].texts
+            let own = files.filter { file in !binds.contains { $0.contains(":\(file.target)") } }
+            body["HostConfig"]?["Binds"] = .strings(
+                binds + own.map { "\($0.source):\($0.target):ro,z" }
+            )
+            body["HostConfig"]?["UTSMode"] = .string("container:\(pause)")
+        }
+        var request = request
+        request.body = body.bytes
+        return try await proxy.send(request).checked()
+    }
+
+    // MARK: Starting and stopping
+
+    /// Passes on a request for one container, and lets its networks precede or follow.
+    func change(
+        _ action: String,
+        _ name: String,
+        _ request: APIRequest
+    ) async throws -> DockerReply? {
+        guard !containers.byContainer.isEmpty, let container = await proxy.inspect(name),
+            let record = container["Id"]?.stringValue.flatMap({ containers.byContainer[$0] })
+        else { return nil }
+        guard action == "start" || action == "restart" else {
+            let reply = await proxy.send(request)
+            // The next command may need its ports or its name. A problem does not undo this one.
+            try? await containers.change(record.id, rewires: action == "rename")
+            return reply
+        }
+        do {
+            _ = try await containers.engine()
+            try await containers.change(record.id) { $0.holds += 1 }
+        } catch {
+            containers.post(record.id) { $0.holds = max(0, $0.holds - 1) }
+            // The engine removes it after a failed start of its own; `docker run --rm` waits for it.
+            if container["HostConfig"]?["AutoRemove"] == true,
+                container["State"]?["Running"] != true
+            {
+                _ = await proxy.call("DELETE", ["containers", record.container], [.init("v", "1")])
+            }
+            throw error
+        }
+        let reply = await proxy.send(request)
+        if record.pause == nil {
+            // Its own namespace exists only now.
+            try await containers.change(record.id) { $0.holds -= 1 }
+        } else {
+            containers.post(record.id) { $0.holds -= 1 }
+        }
+        return reply
+    }
+
+    // MARK: Connecting
+
+    /// `docker network connect` and `docker network disconnect`.
+    func connect(
+        _ network: String,
+        _ body: JSONValue,
+        isConnecting: Bool
+    ) async throws -> DockerReply? {
+        let name = body["Container"]?.stringValue ?? ""
+        guard let container = await proxy.inspect(name), let id = container["Id"]?.stringValue
+        else { return nil }
+        let record = containers.byContainer[id]
+        let wanted = JSONMember(network, body["EndpointConfig"] ?? [:])
+        let known = record?.connections.first {
+            $0.isNamed(network) || $0.network == find(network)?.name
+        }
+        if known == nil, await isLocal(network) {
+            guard let record else { return nil }
+            try await connectLocal(wanted, record, isConnecting: isConnecting)
+        } else if let record, let known, !isConnecting {
+            try await disconnect(known.task, of: record.id)
+        } else if known == nil, isConnecting {
+            try await connect(try connection(wanted), record ?? Self.record(of: container))
+        } else if isConnecting {
+            let name = container["Name"]?.stringValue?.dropFirst() ?? ""
+            throw DockerFault(
+                403,
+                "endpoint with name \(name) already exists in network \(network)"
+            )
+        } else {
+            throw DockerFault(500, "container \(id) is not connected to network \(network)")
+        }
+        return DockerReply()
+    }
+
+    /// The record of a container that joins its first network of the swarm.
+    private static func record(of container: JSONValue) throws(DockerFault) -> StandaloneContainer {
+        let mode = container["HostConfig"]?["NetworkMode"]?.stringValue ?? ""
+        if container["Config"]?["Labels"]?[ContainerLabel.task] != nil, mode.hasPrefix("container:")
+        {
+            throw DockerFault(403, "it is a task; use \"docker service update --network-add\"")
+        }
+        if mode == "host" || mode.hasPrefix("container:") {
+            throw DockerFault(
+                400,
+                "container sharing network namespace with another container or host cannot be "
+                    + "connected to any other network"
+            )
+        }
+        return StandaloneContainer(
+            id: newID(),
+            container: container["Id"]?.stringValue ?? "",
+            pause: nil
+        )
+    }
+
+    private func connect(
+        _ new: StandaloneContainer.Connection,
+        _ record: StandaloneContainer
+    ) async throws {
+        if state != nil, find(new.network) == nil {
+            throw DockerFault(404, "network \(new.network) not found")
+        }
+        _ = try await containers.engine()
+        let id = try await containers.add(record)
+        do {
+            try await containers.change(id, rewires: true) { $0.record.connections.append(new) }
+        } catch {
+            try? await disconnect(new.task, of: id)
+            throw error
+        }
+    }
+
+    private func disconnect(_ connection: TaskID, of id: TaskID) async throws {
+        try await containers.change(id, rewires: true) { entry in
+            entry.record.connections.removeAll { $0.task == connection }
+            entry.isLeaving = entry.record.connections.isEmpty && entry.record.pause == nil
+        }
+    }
+
+    /// The engine gets the default route, the published ports and the names `ethN` before it
+    /// connects one of its own networks, and gives them back with its last one.
+    private func connectLocal(
+        _ network: JSONMember,
+        _ record: StandaloneContainer,
+        isConnecting: Bool
+    ) async throws {
+        guard isConnecting else {
+            let body: JSONValue = ["Container": .string(record.pause ?? record.container)]
+            let reply = await proxy.call(
+                "POST",
+                ["networks", network.key, "disconnect"],
+                body: body
+            )
+            _ = try reply.naming(record).checked()
+            return try await containers.change(record.id, rewires: true)
+        }
+        if try await containers.engine().isPodman { throw Self.podmanRefusal }
+        if let pause = record.pause, let owner = await proxy.inspect(pause),
+            ContainerNamespace(owner).isFromEarlierVersion
+        {
+            throw DockerFault(409, "an earlier version has created this container; create it again")
+        }
+        do {
+            try await containers.change(record.id, rewires: true) { $0.joins += 1 }
+            try await join(network, record)
+        } catch {
+            try? await containers.change(record.id, rewires: true) { $0.joins -= 1 }
+            throw error
+        }
+        try await containers.change(record.id, rewires: true) { $0.joins -= 1 }
+    }
+
+    /// Connects the container that has the namespace to a network of the engine, under the user's names.
+    private func join(_ network: JSONMember, _ record: StandaloneContainer) async throws {
+        var settings = network.value
+        let owner = JSONValue.string(record.pause ?? record.container)
+        if record.pause != nil {
+            // This fails from the second network on, when it has left `none` already.
+            _ = await proxy.call(
+                "POST",
+                ["networks", "none", "disconnect"],
+                body: ["Container": owner]
+            )
+            let name =
+                await proxy.inspect(record.container)?["Name"]?.stringValue?.dropFirst() ?? ""
+            let given = settings["Aliases"].texts
+            let own = [String(name), String(record.container.prefix(12))].filter {
+                !given.contains($0)
+            }
+            if network.key != "bridge" { settings["Aliases"] = .strings(given + own) }
+        }
+        let body: JSONValue = ["Container": owner, "EndpointConfig": settings]
+        let reply = await proxy.call("POST", ["networks", network.key, "connect"], body: body)
+        _ = try reply.naming(record).checked()
+    }
+
+    // MARK: Networks
+
+    private static let podmanRefusal = DockerFault(
+        501,
+        "not supported with podman: a container on networks of both the swarm and podman; "
+            + "use overlay networks only"
+    )
+
+    private static func newID() -> TaskID {
+        var ids = IDGenerator(seed: KernelRandom.uint64())
+        return ids.next()
+    }
+
+    /// Whether the engine has a network of its own with that name or id.
+    private func isLocal(_ name: String) async -> Bool {
+        if name == "bridge" { return true }
+        return await proxy.call("GET", ["networks", name]).status != 404
+    }
+
+    private func find(_ name: String) -> Network? { state?.allNetworks.first { $0.isNamed(name) } }
+
+    private func connection(
+        _ wanted: JSONMember
+    ) throws(DockerFault) -> StandaloneContainer.Connection {
+        var connection = try StandaloneContainer.Connection(wanted, task: Self.newID())
+        if let network = find(wanted.key) {
+            (connection.network, connection.networkID) = (network.name, "\(network.id)")
+        }
+        return connection
+    }
+}
+
+extension DockerReply {
+    /// Throws: the engine's error.
+    fileprivate func checked() throws(DockerFault) -> DockerReply {
+        if status < 400 { return self }
+        throw DockerFault(
+            status,
+            json?["message"]?.stringValue ?? String(decoding: bytes, as: UTF8.self)
+        )
+    }
+
+    /// An error of the engine with the user's container in place of its pause container.
+    fileprivate func naming(_ record: StandaloneContainer) -> DockerReply {
+        guard let pause = record.pause, let message = json?["message"]?.stringValue else {
+            return self
+        }
+        let name = record.setup.name == "" ? record.container : record.setup.name
+        let text = message.replacing(pause, with: record.container)
+            .replacing(Work.networkContainerName(of: record.id), with: name)
+        return .failure(DockerFault(status, text))
+    }
+}

@@ -1,0 +1,238 @@
+import Base
+package import JSONWire
+import Node
+import Overlay
+import SwarmCore
+
+/// The one description of a container, from which lists and inspections take their parts.
+extension LocalContainers {
+    private struct Description {
+        var mode: String?
+        var networks: [JSONMember] = []
+        /// Nil if the engine publishes them.
+        var ports: ContainerPorts?
+    }
+
+    /// Whether the container, listed or inspected, has interfaces that the engine does not know.
+    package func knows(_ container: JSONValue) -> Bool {
+        record(of: container) != nil || task(of: container).map { !assignment.isOnHost($0) } == true
+    }
+
+    /// The id of a standalone container's pause container, which `describe` needs.
+    package func pause(of container: JSONValue) -> String? { record(of: container)?.pause }
+
+    /// An entry of `docker ps`; `exposed`: the ports of its image.
+    func describe(listed container: JSONValue, pause: JSONValue?, exposed: [String]) -> JSONValue {
+        var container = SocketMounts.restore(container)
+        let state = container["State"]?.stringValue ?? ""
+        let isRunning = ["running", "paused"].contains(state)
+        guard var own = description(of: container, pause: pause, isRunning: isRunning) else {
+            return container
+        }
+        own.ports?.exposed += exposed
+        let ports = own.ports?.listed ?? (pause ?? container)["Ports"]
+        container["Ports"] = isRunning ? ports : []
+        container["NetworkSettings"] = ["Networks": .object(own.networks)]
+        if let mode = own.mode { container["HostConfig"]?["NetworkMode"] = .string(mode) }
+        return container
+    }
+
+    /// The reply to `docker inspect`; `pause`: inspected too.
+    package func describe(inspected container: JSONValue, pause: JSONValue?) -> JSONValue {
+        var container = SocketMounts.restore(container)
+        let isRunning = container["State"]?["Running"] == true
+        guard var own = description(of: container, pause: pause, isRunning: isRunning) else {
+            return container
+        }
+        var (config, host) = (container["Config"] ?? [:], container["HostConfig"] ?? [:])
+        var settings = (pause ?? container)["NetworkSettings"] ?? [:]
+        let exposed = [config, pause?["Config"]].flatMap { ($0?["ExposedPorts"]).keys }
+        own.ports?.exposed += exposed
+        let all = own.ports ?? ContainerPorts(exposed: exposed)
+        if all.exposedJSON != [:] { config["ExposedPorts"] = all.exposedJSON }
+        if let ports = own.ports { settings["Ports"] = isRunning ? ports.bindings : [:] }
+        settings["Networks"] = .object(own.networks)
+        if let mode = own.mode { host["NetworkMode"] = .string(mode) }
+        if let moved = pause.map({ ContainerNamespace($0).settings })
+            ?? task(of: container)?.settings
+        {
+            for key in StandaloneRequest.namespaceKeys { host[key] = moved[key] ?? host[key] }
+            let sysctls = [host, moved].flatMap { $0["Sysctls"]?.objectValue ?? [] }
+            if !sysctls.isEmpty { host["Sysctls"] = .object(sysctls) }
+        }
+        for key in ["Hostname", "Domainname"] {
+            config[key] = pause?["Config"]?[key] ?? config[key]
+        }
+        container["Config"] = config
+        container["HostConfig"] = host
+        container["NetworkSettings"] = settings
+        return container
+    }
+
+    private func record(of container: JSONValue) -> StandaloneContainer? {
+        container["Id"]?.stringValue.flatMap { standalone[$0] }
+    }
+
+    private func task(of container: JSONValue) -> SwarmTask? {
+        let label = container.containerLabels?[ContainerLabel.task]?.stringValue
+        guard let task = label.flatMap({ TaskID($0) }).flatMap({ assignment.tasks[$0] }) else {
+            return nil
+        }
+        // `docker commit` copies labels to an image, and so to other containers.
+        let names = container["Names"].texts + [container["Name"]?.stringValue ?? ""]
+        return names.contains("/\(task.displayName)") ? task : nil
+    }
+
+    private func description(
+        of container: JSONValue,
+        pause: JSONValue?,
+        isRunning: Bool
+    ) -> Description? {
+        let id = container["Id"]?.stringValue ?? ""
+        var own = Description()
+        if let task = task(of: container) {
+            own.mode = assignment.isOnHost(task) ? "host" : "bridge"
+            own.ports = ContainerPorts()
+            for port in task.status.ports {
+                own.ports?.published[port.onNode] = UInt16(clamping: port.target)
+            }
+            let hostname = container["Config"]?["Hostname"]?.stringValue ?? ""
+            for place in task.attachments {
+                guard let name = assignment.networks[place.network]?.name else { continue }
+                var endpoint = Self.endpoint(
+                    "\(place.network)",
+                    isRunning ? place : nil,
+                    of: task.id
+                )
+                endpoint["DNSNames"] = Self.names([task.displayName, Self.short(id), hostname])
+                own.networks.append(JSONMember(name, endpoint))
+            }
+        } else if let record = standalone[id] {
+            own = description(
+                of: record,
+                ContainerNamespace(pause ?? container),
+                isRunning: isRunning
+            )
+        } else {
+            return nil
+        }
+        own.networks.sort { $0.key < $1.key }
+        return own
+    }
+
+    private func description(
+        of record: StandaloneContainer,
+        _ namespace: ContainerNamespace,
+        isRunning: Bool
+    ) -> Description {
+        let (setup, short) = (record.setup, Self.short(record.container))
+        var own = Description(mode: record.pause == nil ? nil : record.mode)
+        if setup.engineNetworks != .routed {
+            own.ports = ContainerPorts(exposed: setup.exposed, published: setup.published)
+        }
+        own.networks = namespace.networks.map { network in
+            guard network.value["DNSNames"].isSet else { return network }
+            var network = network
+            let names = network.value["DNSNames"].texts.filter {
+                Work.task(ofNetworkContainer: $0) == nil
+            }
+            network.value["DNSNames"] = .strings(names)
+            return network
+        }
+        for connection in record.connections {
+            let place = isRunning ? assignment.attachment(of: connection) : nil
+            var endpoint = Self.endpoint(connection.networkID, place, of: record.id)
+            endpoint["IPAMConfig"] =
+                connection.address == "" ? .null : ["IPv4Address": .string(connection.address)]
+            // docker-compose 1 reconnects a container that lacks its short id.
+            endpoint["Aliases"] = Self.names(connection.aliases + [short])
+            endpoint["DNSNames"] = Self.names(
+                [setup.name] + connection.aliases + [short, setup.hostname]
+            )
+            own.networks.append(JSONMember(connection.network, endpoint))
+        }
+        return own
+    }
+
+    private static func short(_ id: String) -> String { String(id.prefix(shortID)) }
+
+    /// Without empty and repeated ones.
+    private static func names(_ all: [String]) -> JSONValue {
+        var seen: Set = [""]
+        return .strings(all.filter { seen.insert($0).inserted })
+    }
+
+    /// `place`: nil for a container that does not run.
+    private static func endpoint(
+        _ network: String,
+        _ place: TaskAttachment?,
+        of task: TaskID
+    ) -> JSONValue {
+        let address = place?.addresses.first
+        let text = JSONValue.string(address.map { "\($0.address)" } ?? "")
+        return [
+            "IPAMConfig": address == nil ? .null : ["IPv4Address": text], "Links": nil,
+            "Aliases": nil, "MacAddress": .string(address?.address.hardwareText ?? ""),
+            "DriverOpts": nil, "NetworkID": .string(network),
+            "EndpointID": .string(address == nil ? "" : "\(task).\(network)"), "Gateway": "",
+            "IPAddress": text, "IPPrefixLen": .integer(address?.prefixBits ?? 0), "IPv6Gateway": "",
+            "GlobalIPv6Address": "", "GlobalIPv6PrefixLen": 0,
+        ]
+    }
+
+    /// The running containers on a network of the swarm, by their ids; nil without any.
+    func members(of network: NetworkID) -> JSONValue? {
+        let members = assignment.tasks.compactMap { id, task -> JSONMember? in
+            guard (.starting ... .running).contains(task.observed),
+                let address = task.attachments.first(where: { $0.network == network })?.addresses
+                    .first,
+                let container = task.status.container?.id, container != ""
+            else { return nil }
+            let own = task.isAttachment ? standalone[container] : nil
+            let member: JSONValue = [
+                "Name": .string(
+                    task.isAttachment ? own?.setup.name ?? container : task.displayName
+                ),
+                "EndpointID": .string("\(own?.id ?? id).\(network)"),
+                "MacAddress": .string(address.address.hardwareText),
+                "IPv4Address": .string("\(address)"), "IPv6Address": "",
+            ]
+            return JSONMember(container, member)
+        }
+        return members.isEmpty ? nil : .object(members)
+    }
+}
+
+extension SwarmTask {
+    /// What its pause container has of the user's `HostConfig`.
+    fileprivate var settings: JSONValue {
+        let spec = template.value.spec.container ?? ContainerSpec()
+        var bindings: JSONValue = [:]
+        for port in template.value.endpoint.ports where port.mode == .host {
+            let key = "\(port.target)/\(Names.transport.name(port.transport))"
+            let binding: JSONValue = ["HostIp": "", "HostPort": .string("\(port.published)")]
+            bindings[key] = .array((bindings[key]?.arrayValue ?? []) + [binding])
+        }
+        let sysctls = spec.sysctls.entries.filter { $0.key.hasPrefix("net.") }
+        var settings: JSONValue = [
+            "PortBindings": bindings,
+            "Sysctls": .object(sysctls.map { JSONMember($0.key, .string($0.value)) }),
+        ]
+        let lists = [
+            ("Dns", spec.dns?.nameservers), ("DnsSearch", spec.dns?.search),
+            ("DnsOptions", spec.dns?.options), ("ExtraHosts", spec.extraHosts),
+        ]
+        for case (let key, let list?) in lists where !list.isEmpty {
+            settings[key] = .strings(list)
+        }
+        return settings
+    }
+}
+
+extension IPAddress {
+    /// The hardware address that follows from an IPv4 address.
+    fileprivate var hardwareText: String {
+        guard case .v4(let address) = self else { return "" }
+        return "\(HardwareAddress(of: address))"
+    }
+}

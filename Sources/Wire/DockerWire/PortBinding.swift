@@ -1,0 +1,133 @@
+package import Base
+package import JSONWire
+package import Overlay
+package import SwarmCore
+
+/// One `--publish` of a standalone container, before the node has chosen its port.
+package struct PortBinding: Hashable, Sendable {
+    package let transport: NodePort.Transport
+    /// The container's port.
+    package let target: UInt16
+    /// The node's ports to choose from; 0 for any.
+    package let choices: ClosedRange<UInt16>
+    /// Nil for all addresses of the node.
+    package let address: IPv4Address?
+
+    /// The bindings in a container's `HostConfig`; `exposed`: its ports, for `--publish-all`.
+    ///
+    /// Throws: `DockerFault` for one that is malformed, or that has an IPv6 address.
+    package static func all(in host: JSONValue, exposed: [String]) throws(DockerFault) -> [Self] {
+        var ports = host["PortBindings"]?.objectValue ?? []
+        if host["PublishAllPorts"] == true {
+            let bound = Set(ports.map(\.key))
+            ports += exposed.filter { !bound.contains($0) }.map { JSONMember($0, [[:]]) }
+        }
+        var all: [Self] = []
+        for port in ports {
+            for binding in port.value.arrayValue ?? [] { all.append(try Self(port.key, binding)) }
+        }
+        return all
+    }
+
+    private init(_ port: String, _ binding: JSONValue) throws(DockerFault) {
+        let published = binding["HostPort"]?.stringValue ?? ""
+        guard let (targets, transport) = Self.ports(port), targets.count == 1,
+            let (choices, _) = Self.ports(published == "" ? "0" : published)
+        else { throw DockerFault(400, "invalid port specification: \"\(published):\(port)\"") }
+        let text = binding["HostIp"]?.stringValue ?? ""
+        let address = IPv4Address(text)
+        guard address != nil || text == "" else {
+            throw DockerFault(400, "cannot publish a port on \(text): use an IPv4 address")
+        }
+        self.transport = transport
+        self.choices = choices
+        self.address = address?.value == 0 ? nil : address
+        target = targets.lowerBound
+    }
+
+    /// Reads `80`, `53/udp` or `8000-8010/tcp`.
+    static func ports(_ text: String) -> (ClosedRange<UInt16>, NodePort.Transport)? {
+        let parts = text.lowercased().split(separator: "/", maxSplits: 1)
+        let bounds = (parts.first ?? "").split(separator: "-", maxSplits: 1).map { UInt16($0) }
+        guard let first = bounds.first ?? nil, let last = bounds.last ?? nil, first <= last,
+            let transport = NodePort.Transport(
+                rawValue: parts.count == 2 ? String(parts[1]) : "tcp"
+            )
+        else { return nil }
+        return (first...last, transport)
+    }
+
+    /// Whether a port of the node that leads to `target` is one that this asks for.
+    package func isMet(by port: NodePort, to target: UInt16) -> Bool {
+        (transport, self.target) == (port.transport, target) && address == port.address
+            && (choices.upperBound == 0 || choices.contains(port.number))
+    }
+}
+
+extension PortConfig {
+    /// Reads `8080:80/tcp`, as earlier versions gave it to a pause container; nil for anything else.
+    package init?(argument: String) {
+        let parts = argument.split(omittingEmptySubsequences: false) { ":/".contains($0) }
+        guard parts.count == 3, let published = UInt16(parts[0]), let target = UInt16(parts[1]),
+            target > 0, let transport = Names.transport.value(String(parts[2]))
+        else { return nil }
+        self.init(
+            target: UInt32(target),
+            published: UInt32(published),
+            transport: transport,
+            mode: .host
+        )
+    }
+}
+
+/// The ports of one container, as descriptions show them.
+struct ContainerPorts {
+    /// Such as `80/tcp`.
+    var exposed: [String] = []
+    var published: [NodePort: UInt16] = [:]
+
+    /// Each of the container's ports with the node's ports that lead to it.
+    private var all: [(name: String, ports: [NodePort])] {
+        let bound = Dictionary(grouping: published.keys.sorted()) {
+            "\(published[$0] ?? 0)/\($0.transport.rawValue)"
+        }
+        return Set(exposed).union(bound.keys).sorted().map { ($0, bound[$0] ?? []) }
+    }
+
+    var exposedJSON: JSONValue { .object(all.map { JSONMember($0.name, [:]) }) }
+
+    /// As `docker inspect` and `docker port` read them.
+    var bindings: JSONValue {
+        .object(
+            all.map { name, ports in
+                let bindings = ports.map { port -> JSONValue in
+                    ["HostIp": Self.address(of: port), "HostPort": .string("\(port.number)")]
+                }
+                return JSONMember(name, ports.isEmpty ? .null : .array(bindings))
+            }
+        )
+    }
+
+    /// As `docker ps` reads them.
+    var listed: JSONValue {
+        .array(
+            all.flatMap { name, ports -> [JSONValue] in
+                guard let (own, transport) = PortBinding.ports(name) else { return [] }
+                let entry: JSONValue = [
+                    "PrivatePort": .integer(own.lowerBound), "Type": .string(transport.rawValue),
+                ]
+                if ports.isEmpty { return [entry] }
+                return ports.map { port in
+                    var entry = entry
+                    entry["IP"] = Self.address(of: port)
+                    entry["PublicPort"] = .integer(port.number)
+                    return entry
+                }
+            }
+        )
+    }
+
+    private static func address(of port: NodePort) -> JSONValue {
+        .string("\(port.address ?? IPv4Address(0))")
+    }
+}

@@ -1,0 +1,115 @@
+import Base
+import DockerWire
+import FoundationEssentials
+import JSONWire
+import Node
+import Overlay
+import SwarmCore
+import Testing
+
+@Suite("Requests and records of containers")
+struct ContainerTests {
+    @Test("what belongs to the namespace goes to the pause container, and the rest stays")
+    func division() throws {
+        let host: JSONValue = [
+            "NetworkMode": "default", "Dns": ["192.0.2.53"], "Memory": 9,
+            "Sysctls": ["net.core.somaxconn": "9", "kernel.msgmax": "8"],
+        ]
+        let request = try #require(
+            StandaloneRequest([
+                "Hostname": "till", "HostConfig": host,
+                "NetworkingConfig": ["EndpointsConfig": ["default": [:], "shop": [:]]],
+            ])
+        )
+        #expect(request.networks.map(\.key) == ["bridge", "shop"])
+        let pause = request.pause(image: "i", program: "/p", exposed: ["80/tcp"], isPodman: false)
+        #expect(pause["Hostname"] == "till" && pause["ExposedPorts"] == ["80/tcp": [:]])
+        #expect(pause["HostConfig"]?["Sysctls"] == ["net.core.somaxconn": "9"])
+        #expect(ContainerNamespace(pause).settings["Dns"] == ["192.0.2.53"])
+        let own: JSONValue = [
+            "NetworkMode": "container:p", "Memory": 9, "Sysctls": ["kernel.msgmax": "8"],
+        ]
+        #expect(request.container(in: "p") == ["HostConfig": own])
+    }
+
+    @Test(arguments: ["", "default", "bridge", "host", "none", "container:a"])
+    func engineAlone(mode: String) {
+        #expect(StandaloneRequest(["HostConfig": ["NetworkMode": .string(mode)]]) == nil)
+    }
+
+    @Test(
+        "what a swarm's network cannot do is refused by its flag",
+        arguments: [
+            ("--link", #"{"Links":["a:b"]}"#),
+            ("--mac-address", #"{"MacAddress":"02:00:00:00:00:01"}"#),
+            ("--ip6", #"{"IPAMConfig":{"IPv6Address":"fd00::1"}}"#),
+            ("--network driver-opt", #"{"DriverOpts":{"a":"b"}}"#),
+        ]
+    )
+    func refusals(flag: String, settings: String) throws {
+        let network = JSONMember("shop", try JSONValue(parsing: settings))
+        let fault = #expect(throws: DockerFault.self) {
+            try StandaloneContainer.Connection(network, task: .none)
+        }
+        #expect(fault?.message.hasPrefix("\(flag) does not work") == true)
+    }
+
+    @Test(arguments: [
+        ("80/tcp", "", "x"), ("80/ftp", "", "1"), ("80/tcp", "", "9-1"), ("80", "::1", ""),
+    ])
+    func wrongPorts(port: String, address: String, published: String) {
+        let binding: JSONValue = ["HostIp": .string(address), "HostPort": .string(published)]
+        #expect(throws: DockerFault.self) {
+            try PortBinding.all(in: ["PortBindings": [port: [binding]]], exposed: [])
+        }
+    }
+
+    @Test("a container of an earlier version is taken over with its network, names and ports")
+    func migration() throws {
+        let label =
+            #"{"network":"shop","address":"10.0.1.9","aliases":["store"],"servers":[],"#
+            + #""ports":["8080:80/tcp"],"sysctls":[]}"#
+        let namespace = ContainerNamespace([
+            "Id": "p", "Labels": [ContainerLabel.standalone: .string(label)],
+        ])
+        let id = try #require(TaskID("t1"))
+        let record = try #require(namespace.migrated("c", id: id))
+        let request = AttachmentRequest(
+            task: id,
+            container: "c",
+            network: "shop",
+            address: "10.0.1.9"
+        )
+        #expect(record.task.requests == [request] && record.connections[0].aliases == ["store"])
+        let ports = try PortBinding.all(in: namespace.settings, exposed: [])
+        #expect(ports.count == 1 && ports[0].isMet(by: NodePort(.tcp, 8080), to: 80))
+    }
+
+    @Test("containers.json of the first format is read whole, and a damaged one not at all")
+    func stored() throws {
+        let root = #filePath.split(separator: "/").dropLast(3).joined(separator: "/")
+        let url = URL(filePath: "/\(root)/fixtures/state/10/containers.json")
+        let bytes = Array(try Data(contentsOf: url))
+        let all = try #require(StandaloneContainer.all(storedBytes: bytes))
+        #expect(
+            all.first?.setup.published[NodePort(.udp, 5353, at: IPv4Address(127, 0, 0, 1))] == 53
+        )
+        #expect(StandaloneContainer.storedBytes(of: all) == bytes)
+        #expect(StandaloneContainer.all(storedBytes: bytes.dropLast(9)) == nil)
+    }
+
+    @Test("a mount of the socket is replaced, and shown as the user wrote it")
+    func socket() throws {
+        let host: JSONValue = [
+            "Binds": ["/var/run/docker.sock:/a:ro", "/srv:/b"],
+            "Mounts": [["Type": "bind", "Source": "/run/docker.sock", "Target": "/c"]],
+        ]
+        let body = try #require(
+            SocketMounts.rewrite(["HostConfig": host]) { $0.hasSuffix(".sock") ? "/w.sock" : nil }
+        )
+        #expect(SocketMounts.sources(in: body) == ["/w.sock", "/srv", "/w.sock"])
+        let inspected: JSONValue = ["HostConfig": body["HostConfig"] ?? .null, "Config": body]
+        let shown = LocalContainers().describe(inspected: inspected, pause: nil)
+        #expect(shown["HostConfig"] == host && shown["Config"]?["Labels"] == [:])
+    }
+}

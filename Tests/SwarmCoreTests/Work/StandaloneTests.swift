@@ -1,0 +1,138 @@
+import Base
+import SwarmCore
+import Testing
+
+/// `Work` with one standalone container, an engine that does as it is told, and no managers.
+private struct Bench: ~Copyable {
+    var work: Work
+    var task: StandaloneTask
+    var containers: [String: ContainerSight] = [:]
+    var steps: [String] = []
+    var requests: [String] = []
+    var report: StandaloneReport?
+
+    init() {
+        guard let own = TaskID("s1"), let grant = TaskID("g1") else { preconditionFailure() }
+        work = Work()
+        task = StandaloneTask(id: own, container: "user")
+        task.pause = "pause"
+        task.requests = [AttachmentRequest(task: grant, container: "user", network: "shop")]
+        for id in ["user", "pause"] { containers[id] = ContainerSight(id: id, state: .created) }
+        for input in [Work.Input.standalone([task]), .assigned([]), .connected, .listed(1, [])] {
+            handle(input)
+        }
+        steps = []
+    }
+
+    mutating func handle(_ input: Work.Input) {
+        work.handle(input, at: .zero)
+        while let output = work.next() {
+            switch output {
+            case .begin(let id, let step, _): work.handle(.ended(id, perform(step)), at: .zero)
+            case .attach(let all): requests = all.map(\.network)
+            case .standalone(_, let new): report = new
+            case .list, .cancel, .report: break
+            }
+        }
+    }
+
+    private mutating func perform(_ step: Work.Step) -> Work.StepEnd {
+        switch step {
+        case .look(let pause, let user):
+            return .saw(network: containers[pause], container: containers[user ?? ""])
+        case .start(let id):
+            containers[id] = ContainerSight(id: id, state: .running(pid: 7, .unchecked))
+        case .stop(let id, _): containers[id]?.state = .exited(code: 137, cause: "")
+        case .removeNetworkContainer(let id): containers[id] = nil
+        default: break
+        }
+        steps.append(String("\(step)".prefix { $0 != "(" }))
+        return .done
+    }
+
+    mutating func hold(_ isHeld: Bool) {
+        (task.isHeld, steps) = (isHeld, [])
+        task.revision += 1
+        handle(.standalone([task]))
+    }
+
+    mutating func set(_ state: ContainerSight.State?) {
+        containers["user"] = state.map { ContainerSight(id: "user", state: $0) }
+        steps = []
+        handle(.touched(container: "user"))
+    }
+
+    mutating func grant(refusal: String? = nil) throws {
+        var template = TaskTemplate()
+        template.spec.runtime = .attachment(container: "user")
+        var grant = SwarmTask(id: task.requests[0].task, meta: Meta(), template: Shared(template))
+        grant.status.state = refusal == nil ? .assigned : .rejected
+        grant.status.error = refusal ?? ""
+        let address = try #require(InterfaceAddress("10.0.1.5/24"))
+        if refusal == nil {
+            grant.attachments = [TaskAttachment(network: .none, addresses: [address])]
+        }
+        handle(.changed([grant], deleted: []))
+    }
+
+    mutating func run() throws {
+        hold(true)
+        try grant()
+        set(.running(pid: 8, .unchecked))
+        hold(false)
+    }
+}
+
+@Suite("Standalone containers as tasks of Work")
+struct StandaloneTests {
+    @Test("it is connected before its start, and gives everything back after its end")
+    func life() throws {
+        var bench = Bench()
+        #expect(bench.requests == [])
+        bench.hold(true)
+        #expect(bench.requests == ["shop"] && bench.report == .settled(revision: 0, problem: nil))
+        try bench.grant()
+        #expect(bench.steps == ["start", "wire", "serve", "announce"])
+        #expect(bench.report == .settled(revision: 1, problem: nil))
+        bench.set(.running(pid: 8, .unchecked))
+        bench.hold(false)
+        #expect(bench.steps == [] && bench.requests == ["shop"])
+        bench.set(.exited(code: 0, cause: ""))
+        #expect(bench.steps == ["unwire", "stop"] && bench.requests == [])
+        bench.set(nil)
+        #expect(bench.containers.isEmpty && bench.report == .removed)
+    }
+
+    @Test("an address that was given back is not used again before managers have taken it")
+    func again() throws {
+        var bench = Bench()
+        try bench.run()
+        bench.set(.exited(code: 0, cause: ""))
+        bench.hold(true)
+        #expect(bench.steps == ["start"] && bench.requests == [])
+        bench.handle(.changed([], deleted: [bench.task.requests[0].task]))
+        #expect(bench.requests == ["shop"])
+        try bench.grant()
+        #expect(bench.report == .settled(revision: 3, problem: nil))
+    }
+
+    @Test("a refusal ends the start with the managers' reason")
+    func refused() throws {
+        var bench = Bench()
+        bench.hold(true)
+        try bench.grant(refusal: "not attachable")
+        #expect(bench.report == .settled(revision: 1, problem: "not attachable"))
+        #expect(bench.steps == ["start", "stop"] && bench.requests == [])
+    }
+
+    @Test("a restart policy that lacked the pause container is carried out")
+    func due() throws {
+        var bench = Bench()
+        try bench.run()
+        for id in ["user", "pause"] { bench.containers[id]?.state = .exited(code: 255, cause: "") }
+        bench.containers["user"]?.isDue = true
+        bench.handle(.connected)
+        bench.handle(.listed(2, []))
+        #expect(bench.steps == ["start", "wire", "serve", "announce", "start"])
+    }
+}
