@@ -44,7 +44,7 @@ SEEDS ?= 2000
 # intermediate code refuses. What comes of it runs.
 WITHOUT_VERIFIER := -Xswiftc -Xfrontend -Xswiftc -disable-llvm-verify
 
-.PHONY: help run demo deb test test-peers test-release test-machine test-upgrade steady bench soak cluster-soak managers-soak scale ring simulate mutations fuzz asan tsan format lint build dependencies install clean
+.PHONY: help run demo deb test test-peers test-release test-machine test-stacks test-upgrade steady bench soak cluster-soak managers-soak scale ring simulate mutations fuzz asan tsan format lint build dependencies install clean
 
 ##@ Build and run
 
@@ -92,6 +92,11 @@ test-machine: deb ## install the package on Debian 13 guests and run SCENARIOS t
 	@.ci/install machine
 	@.ci/tools
 	@Tests/Scripts/machine/run .build-deb/waggle_*.deb $(SCENARIOS)
+
+test-stacks: build ## run Traefik, nginx, etcd, dnsmasq, Prometheus, Compose and docker-py's tests on two nodes; as root
+	@.ci/install peers
+	@.ci/tools
+	@Tests/Scripts/stacks/run $(RELEASE) $(SCENARIOS)
 
 test-upgrade: build ## upgrade the managers of a swarm from the commit FROM while users write; say what was lost; as root
 	@.ci/install peers
@@ -148,4 +153,5 @@ format: ## rewrite the sources in the house format
 
 lint: ## check the format and the scripts without changing anything
 	swift format lint --strict --configuration $(CONFIGURATION) -r Sources Tests
-	shellcheck --external-sources --source-path=SCRIPTDIR .ci/tools $$(find Tests/Scripts -type f)
+	shellcheck --external-sources --source-path=SCRIPTDIR .ci/tools fixtures/differential/observe \
+		$$(find Tests/Scripts -type f \( -name '*.sh' -o ! -name '*.*' \))

@@ -133,7 +133,7 @@ struct DockerCommandTests {
             #expect(refused.status == 1)
             #expect(
                 refused.complaints.last
-                    == "Error response from daemon: not supported yet: --publish protocol=sctp; leave it out"
+                    == "Error response from daemon: not supported yet: --publish protocol=sctp (ports: protocol); leave it out"
             )
             let missing = try await host.docker("service inspect nosuch")
             #expect(

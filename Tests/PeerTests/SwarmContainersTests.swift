@@ -124,8 +124,8 @@ struct SwarmContainersTests {
 
     private func refusals(_ node: SwarmSession) async throws {
         let run = "run --rm --network"
-        let published = try await node.docker("\(run) shop -p 127.0.0.1:80:80 box:1 sh")
-        #expect(published.error.contains("leave the address out"), "\(published)")
+        let published = try await node.docker("\(run) shop -p [::1]:80:80 box:1 sh")
+        #expect(published.error.contains("use an IPv4 address"), "\(published)")
         let missing = try await node.docker("\(run) nothing box:1 sh")
         #expect(missing.error.contains("network nothing not found"), "\(missing)")
         let address = try await node.docker("\(run) shop --ip 192.0.2.9 box:1 sh")

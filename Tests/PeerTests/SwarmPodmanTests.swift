@@ -17,9 +17,10 @@ struct SwarmPodmanTests {
     func session() async throws {
         try await SwarmSession.run(by: .podman) { session in
             try await session.done("swarm init --advertise-addr 127.0.0.1")
-            try await session.done("network create -d overlay shop")
+            try await session.done("network create -d overlay --attachable shop")
             try await web(session)
             try await files(session)
+            try await standalone(session)
             try await changes(session)
             try await interruptions(session)
             let identity = try await session.done("info --format {{.Swarm.NodeID}}")
@@ -73,6 +74,24 @@ struct SwarmPodmanTests {
         #expect(await session.fetches("web", from: container))
         let own = try await session.done("exec \(container) busybox ping -c 1 desk")
         #expect(own.contains("(10."), "\(own)")
+    }
+
+    /// A standalone container finds a service at once, has a port, and joins a second network.
+    private func standalone(_ session: SwarmSession) async throws {
+        try await session.done("network create -d overlay --attachable back")
+        try await session.done(
+            words("run -d --name store --network shop -p 8081:80 \(Self.image) sh -c")
+                + ["busybox wget -q -O /first http://web/; " + SwarmSession.server]
+        )
+        #expect(await session.answers("127.0.0.1:8081"))
+        #expect(try await session.done("exec store cat /first").count == 12)
+        #expect(await session.fetches("store", from: try await session.container("till.1.")))
+        try await session.done("network connect --alias stock back store")
+        #expect(try await session.addresses(of: "stock", in: "store").count == 1)
+        #expect(try await session.done("exec store hostname -i").hasPrefix("10."))
+        try await session.done("restart -t 0 store")
+        #expect(await session.fetches("web", from: "store"))
+        try await session.done("rm -f store")
     }
 
     private func changes(_ session: SwarmSession) async throws {

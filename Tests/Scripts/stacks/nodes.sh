@@ -1,0 +1,90 @@
+# shellcheck shell=bash
+# Two nodes for the scenarios: node1 is the manager at 192.0.2.1, node2 a worker at 192.0.2.2. The scenario itself is a
+# client at 192.0.2.254, in a network namespace with no other interface, and `docker` talks to the manager.
+declare images root waggle work
+declare -a daemons engines
+
+on() { docker -H "unix://$work/$1/waggle.sock" "${@:2}"; }
+
+start_daemon() {
+    WAGGLE_ENGINE_SOCKET=$work/$1/engine/engine.sock WAGGLE_API_SOCKET=$work/$1/waggle.sock \
+        WAGGLE_STATE_DIRECTORY=$work/$1/state RUNTIME_DIRECTORY=/run/waggle$1 \
+        nsenter "--net=/run/netns/node$1" "$waggle" daemon --name "node$1" &>> "$work/$1/log" &
+    daemons[$1]=$!
+    eventually "Waggle runs on node$1" on "$1" ps
+}
+
+kill_daemon() { { kill -KILL "${daemons[$1]}" && wait "${daemons[$1]}"; } 2> /dev/null || true; }
+
+start_nodes() {
+    local n
+    mount -t tmpfs run /run
+    ln -s "$work/1/engine/engine.sock" /run/docker.sock
+    printf '%s\n' 'link set lo up' 'link add lan up type bridge' 'address add 192.0.2.254/24 dev lan' | ip -batch -
+    echo "{\"cliPluginsExtraDirs\": [\"$root/.build-tools/bin\"]}" > "$work/config.json"
+    export DOCKER_HOST=unix://$work/1/waggle.sock DOCKER_CONFIG=$work
+    for n in 1 2; do
+        mkdir "$work/$n"
+        # The engine runs until its standard input ends.
+        "$root/fixtures/docker/engine" "node$n" "$work/$n/engine" networks < <(tail -f --pid $$ /dev/null) &> "$work/$n/ready" &
+        engines[n]=$!
+        eventually "dockerd runs on node$n" grep -q ready "$work/$n/ready"
+        ip link add "port$n" up master lan type veth peer name eth0 netns "node$n"
+        printf '%s\n' "address add 192.0.2.$n/24 dev eth0" 'link set eth0 up' | ip -n "node$n" -batch -
+        start_daemon "$n"
+    done
+    check "the swarm is created" docker swarm init --advertise-addr 192.0.2.1
+    check "node2 joins" on 2 swarm join --token "$(docker swarm join-token -q worker)" 192.0.2.1:2377
+}
+
+stop_nodes() {
+    local n
+    for n in "${!daemons[@]}"; do kill_daemon "$n"; done
+    for n in "${!engines[@]}"; do kill "${engines[n]}" && wait "${engines[n]}" || true; done
+    rm -rf "$work"
+}
+
+# Gives images to nodes: load NODES NAME...
+load() {
+    local n name
+    for n in $1; do for name in "${@:2}"; do on "$n" import -c 'ENV PATH=/bin' "$images/$name.tar" "$name" > /dev/null; done; done
+}
+
+deploy() { check "$1 is deployed" docker stack deploy --resolve-image never --detach=true -c stack.yml "$1"; }
+
+# Ends the scenario unless a command succeeds: check WHAT COMMAND...
+check() {
+    "${@:2}" > "$work/output" 2>&1 || give_up "$1"
+    echo "ok $SECONDS s: $1"
+}
+
+# The same for a command that succeeds within two minutes.
+eventually() {
+    local end=$((SECONDS + 120))
+    until "${@:2}" > "$work/output" 2>&1; do
+        [ "$SECONDS" -lt "$end" ] || give_up "$1"
+        sleep 0.25
+    done
+    echo "ok $SECONDS s: $1"
+}
+
+give_up() {
+    local service
+    echo "FAILED: $1"
+    tail -n 30 "$work/output" "$work"/?/log
+    for service in $(docker service ls -q); do
+        docker service ps --no-trunc "$service"
+        timeout 5 docker service logs --tail 10 "$service"
+    done
+    exit 1
+}
+
+# Whether a command prints a line that matches: prints PATTERN COMMAND...
+prints() {
+    local text
+    text=$("${@:2}") || return
+    echo "$text"
+    grep -qE "$1" <<< "$text"
+}
+
+get() { curl --noproxy '*' -fsS -m 3 "$@"; }
