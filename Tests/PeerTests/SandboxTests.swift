@@ -69,7 +69,7 @@ struct SandboxTests {
                 )
                 try await Self.addWeb(node)
                 try await Self.expectWeb(space)
-                #expect(try await space.rules().contains("dnat to 127.0.0.11"))
+                #expect(try await space.rules().contains("dport 53 notrack"))
                 let listening = try await space.run("ss -Hlnut")
                 #expect(!listening.output.contains("127.0.0.11:53 "), "\(listening)")
                 // Port 53 is free for the container's own server.
@@ -102,7 +102,10 @@ struct SandboxTests {
                     // The new daemon uses another port, so the old rules must be replaced.
                     try await node.restart(SIGTERM)
                     try await Self.expectWeb(space)
-                    #expect(try await space.rules().components(separatedBy: "dnat").count == 3)
+                    #expect(
+                        try await space.rules().components(separatedBy: "dport 53 notrack").count
+                            == 3
+                    )
                     try await node.require("sandbox rm box")
                     #expect(try await space.rules().isEmpty)
                 }

@@ -134,7 +134,7 @@ struct SocketStoreTests {
                 try await withBackground(space.inside + holder) { holder in
                     #expect(await eventually { holder.output.hasPrefix("held") })
                     try await Self.add(node, "box", ["--netns", space.path])
-                    #expect(try await space.rules().contains("dnat to 127.0.0.11:"))
+                    #expect(try await space.rules().contains("dport 53 notrack"))
                     await holder.stop()
                 }
                 try await Self.addWeb(node)

@@ -82,9 +82,11 @@ struct SandboxSockets: Sendable {
         }
         let high = SocketEndpoint(address: Self.resolver.address, port: 0)
         let opened = try open(at: high)
-        let rules = Self.rules(port: opened.endpoint.port)
+        let port = opened.endpoint.port
         do throws(Program.Failure) {
-            try Program.run("nft", ["-f", "-"], input: rules)
+            if (try? Program.run("nft", ["-f", "-"], input: Self.rules(port: port))) == nil {
+                try Program.run("nft", ["-f", "-"], input: Self.trackingRules(port: port))
+            }
         } catch {
             throw SystemError("nft in the sandbox's namespace: \(error.message)", code: 1)
         }
@@ -173,6 +175,22 @@ struct SandboxSockets: Sendable {
 
     private static func removeRules() {
         try? Program.run("nft", ["-f", "-"], input: "delete table ip waggle-dns\n")
+    }
+
+    /// Rules for a namespace of remapped users, where newer kernels refuse to rewrite packets.
+    private static func trackingRules(port: UInt16) -> String {
+        let own = ResolvConf.ownAddress
+        return """
+            table ip waggle-dns
+            delete table ip waggle-dns
+            table ip waggle-dns {
+              chain output {
+                type nat hook output priority -101;
+                ip daddr \(own) meta l4proto { tcp, udp } th dport 53 dnat to \(own):\(port)
+              }
+            }
+
+            """
     }
 
     /// Rules that rewrite the port of each packet, so that queries need no conntrack entries.
