@@ -4,7 +4,7 @@
 #
 # shellcheck disable=SC2016 # The guests expand the variables of their commands.
 # `image` is the directory of make-image, `work` one for this scenario, and `space` the namespace's name.
-declare image work space
+declare image root work space
 
 # Runs a program beside the guests.
 client() { ip netns exec "$space" "$@"; }
@@ -120,4 +120,12 @@ make_swarm() {
     if [ $# -gt 1 ]; then check "node2 joins" on 2 "$(on 1 'docker swarm join-token worker | grep docker')"; fi
     check "a service is created" on 1 'docker service create -d --name web --network shop -p 8080:80 --mode global --stop-signal KILL nginx'
     for n; do eventually "node$n answers" answers "192.0.2.$n:8080"; done
+}
+
+# Types the README's commands on the first guest; a script for sed may end the list early: type_readme SCRIPT.
+type_readme() {
+    local command
+    while read -r command; do
+        check "$command" on 1 "yes | $command"
+    done < <(sed -n '/^## A swarm/,/^## /s/^    \(\(waggle\|docker\) [^#]*\).*/\1/p' "$root/README.md" | sed "$1")
 }
