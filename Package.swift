@@ -194,7 +194,7 @@ let package = Package(
             "HTTPAPI",
             ["Base", "DockerWire", "HTTPClient", "JSONWire", "Names", nioCore, nioPosix, nioHTTP1]
         ),
-        shell("DataPlane", ["Base", "LinuxSystem", "Overlay"]),
+        shell("DataPlane", ["Base", "LinuxSystem", "Overlay", nioCore, nioPosix]),
         shell(
             "NodeStore",
             [

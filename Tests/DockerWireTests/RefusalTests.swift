@@ -43,13 +43,27 @@ struct RefusalTests {
     func several() throws {
         var swarm = try testSwarm()
         let body: JSONValue = [
-            "Name": "a", "Driver": "overlay", "EnableIPv6": true, "Options": ["encrypted": ""],
+            "Name": "a", "Driver": "overlay", "EnableIPv6": true, "IPAM": ["Options": ["a": "b"]],
         ]
         let reply = try swarm.send("POST", "/networks/create", body)
         #expect(
             reply.json?["message"]
-                == "not supported yet: --ipv6 (enable_ipv6), --opt (driver_opts); leave it out"
+                == "not supported yet: --ipv6 (enable_ipv6), --ipam-opt (ipam: options); leave it out"
         )
+    }
+
+    @Test("an encrypted network is refused while another manager is older")
+    func olderManager() throws {
+        var swarm = try testSwarm()
+        let body: JSONValue = ["Name": "a", "Driver": "overlay", "Options": ["encrypted": ""]]
+        let own = swarm.node.id
+        swarm.node.id = NodeID("other")
+        let message = try swarm.send("POST", "/networks/create", body).json?["message"]
+        #expect(
+            message?.stringValue?.hasSuffix("upgrade Waggle on the manager node-a first") == true
+        )
+        swarm.node.id = own
+        #expect(try swarm.send("POST", "/networks/create", body).status == 201)
     }
 
     @Test(

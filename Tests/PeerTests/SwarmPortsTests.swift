@@ -19,8 +19,12 @@ struct SwarmPortsTests {
         printf 'Content-Type: text/plain\r\n\r\n%s %s\n' "$TASK" "${from%]}"
         C
         printf '#!/bin/sh\nprintf "Content-Type: text/plain\\r\\n\\r\\n"; wc -c\n' > /www/cgi-bin/count.cgi
-        chmod +x /www/cgi-bin/*; trap 'exit 0' TERM; busybox httpd -p 80 -h /www
-        busybox httpd -p 81 -h /www; while :; do sleep 0.1; done
+        chmod +x /www/cgi-bin/*
+        busybox httpd -f -p ${PORT:-80} -h /www & first=$!
+        busybox httpd -f -p 81 -h /www & second=$!
+        # It closes its ports at once, and finishes its requests.
+        trap 'kill $first $second; sleep 1; exit 0' TERM
+        wait
         """#
     private static let all = Set((1...4).map { "web.\($0)" })
     private static let nodes = [SwarmCluster.address(0), SwarmCluster.address(1)]
@@ -38,7 +42,7 @@ struct SwarmPortsTests {
                         + ["--env", "TASK=web.{{.Task.Slot}}", "--update-parallelism", "1"]
                         // A task gets no connections before its server listens.
                         + ["--health-interval", "1s", "--health-cmd"]
-                        + ["busybox wget -q -O /dev/null http://127.0.0.1/cgi-bin/index.cgi"],
+                        + ["busybox wget -q -O /dev/null http://127.0.0.1:81/cgi-bin/index.cgi"],
                     Self.server
                 )
                 #expect(await manager.runs("web", 4, image: "box:1"))
@@ -183,14 +187,15 @@ struct SwarmPortsTests {
                 }
             )
             #expect(await isUpdated(manager))
-            try await manager.change("service update -d --publish-rm 81 --env-add A=1 web")
+            // Old tasks keep their port until they are replaced.
+            let move = "--publish-rm 80 --publish-add 8080:82 --env-add PORT=82"
+            try await manager.change("service update -d --publish-rm 81 \(move) web")
             #expect(await isUpdated(manager))
         }
         let failed = answers.filter { !$0.hasPrefix("web.") }
-        // All nodes share these processors, so one may learn too late that a task ends.
-        #expect(
-            failed.count * 50 <= answers.count,
-            "\(failed.count) of \(answers.count): \(failed)"
+        promise(
+            failed.isEmpty,
+            "an update lost \(failed.count) of \(answers.count) requests: \(failed)"
         )
         #expect(answers.count > 100)
 

@@ -89,7 +89,9 @@ package struct ActiveNode: ~Copyable {
             seed: seed,
             at: now
         )
-        work = runsTasks ? Work() : nil
+        var rules = Work.Rules()
+        rules.confirmsDrains = true
+        work = runsTasks ? Work(rules) : nil
         network = NetworkUpkeep(member, runsTasks: runsTasks)
         nextLook = now
         if let tasks = orders.assignment?.allTasks { work?.handle(.assigned(tasks), at: now) }
@@ -208,6 +210,8 @@ package struct ActiveNode: ~Copyable {
 
     private mutating func collect(at now: Moment) {
         while let output = session.next() { take(output, at: now) }
+        for task in network.confirmations(at: now) { session.handle(.confirm(task), at: now) }
+        while let output = session.next() { take(output, at: now) }
         while let output = work?.next() { turn.work.append(output) }
         if !session.isOpen { unlistedSince = nil }
     }
@@ -234,6 +238,10 @@ package struct ActiveNode: ~Copyable {
         case .trouble(let reason):
             orders.trouble = reason
             turn.hasOrders = true
+        case .leaving(let task): return network.note(task, at: now)
+        case .drained(let task, let isConfirmed):
+            work?.handle(.drained(task, isConfirmed: isConfirmed), at: now)
+            return
         case .connect, .send, .close, .renew, .renewed, .sendLog: break
         }
         outputs.append(.link(output))
@@ -277,13 +285,14 @@ package struct ActiveNode: ~Copyable {
         if hasOrders { network.noteOrders() }
         for output in done.work { pass(output) }
         for case .attach(let requests) in done.work { session.handle(.attached(requests), at: now) }
+        for case .drain(let task) in done.work { session.handle(.drain(task), at: now) }
         if let report { session.handle(.report(report.number, report.statuses), at: now) }
         collect(at: now)
     }
 
     private mutating func pass(_ output: Work.Output) {
         switch output {
-        case .report, .attach: break
+        case .report, .attach, .drain: break
         case .begin(let id, let step, var task):
             // Managers do not send back what the node has reported, such as its container.
             if task?.isAttachment == false, let status = work?.status(of: id.task) {

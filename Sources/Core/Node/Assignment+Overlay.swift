@@ -1,4 +1,4 @@
-import Base
+package import Base
 package import Overlay
 package import SwarmCore
 
@@ -21,11 +21,42 @@ extension Assignment {
     }
 
     /// The task's ports behind the published ones of its service.
+    ///
+    /// During an update, an old task still listens on the port of its own spec.
     func meshPorts(of task: SwarmTask) -> [NodePort: UInt16] {
-        let all = task.service.flatMap { services[$0] }?.ports ?? []
-        return Dictionary(
-            all.filter { $0.mode == .ingress }.map { ($0.onNode, UInt16(clamping: $0.target)) }
-        ) { first, _ in first }
+        var wanted = (task.service.flatMap { services[$0] }?.ports ?? []).filter {
+            $0.mode == .ingress
+        }
+        var own = task.template.value.endpoint.ports.filter { $0.mode == .ingress }
+        var targets: [NodePort: UInt16] = [:]
+        func pair(where fits: (_ wanted: PortConfig, _ own: PortConfig) -> Bool) {
+            wanted.removeAll { port in
+                let place = own.firstIndex { $0.transport == port.transport && fits(port, $0) }
+                guard let place else { return false }
+                targets[port.onNode] = UInt16(clamping: own.remove(at: place).target)
+                return true
+            }
+        }
+        pair { $0.published == $1.published }
+        pair { $0.target == $1.target }
+        // One port was replaced by another one.
+        if wanted.count == 1, own.count == 1 { pair { _, _ in true } }
+        for port in wanted { targets[port.onNode] = UInt16(clamping: port.target) }
+        return targets
+    }
+
+    /// The task's networks that the node's engine has.
+    package func engineNetworks(of task: SwarmTask) -> [Network] {
+        task.attachments.compactMap { networks[$0.network] }.filter(\.spec.isOfEngine)
+    }
+
+    /// The nodes that can take part in encrypted networks.
+    package var wireGuardPeers: [IPv4Address: WireGuardKey] {
+        var peers: [IPv4Address: WireGuardKey] = [:]
+        for (address, key) in keys {
+            if let address = IPv4Address(address) { peers[address] = WireGuardKey(key) }
+        }
+        return peers
     }
 
     /// The ports that every node answers, with the backends of their services.
@@ -59,10 +90,11 @@ extension PortConfig {
 }
 
 extension OverlayNetwork {
-    /// Returns nil for a network whose id cannot name a namespace.
+    /// Returns nil for a network of the engine, and for one whose id cannot name a namespace.
     init?(_ network: Network) {
-        guard let id = OverlayID("\(network.id)") else { return nil }
+        guard network.spec.isOverlay, let id = OverlayID("\(network.id)") else { return nil }
         let subnets = network.subnets ?? []
+        let overhead = TunnelEnd.overhead + (network.spec.isEncrypted ? Encryption.overhead : 0)
         self.init(
             id: id,
             gateways: subnets.compactMap { subnet in
@@ -70,8 +102,11 @@ extension OverlayNetwork {
                 return InterfaceIP(gateway, prefixBits: subnet.block.prefixBits)
             },
             tunnels: Dictionary(subnets.map { ($0.block, $0.number) }) { first, _ in first },
+            mtu: (network.spec.mtu ?? 1500) - overhead,
             isInternal: network.spec.isInternal
         )
+        (isIngress, isEncrypted) = (network.spec.isIngress, network.spec.isEncrypted)
+        isMTUFixed = network.spec.mtu != nil
     }
 }
 

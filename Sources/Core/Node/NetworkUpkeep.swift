@@ -74,8 +74,10 @@ package struct NetworkUpkeep: Sendable {
     private var lanes = (gossip: Lane(), update: Lane(), repair: Lane())
     private var told = Told()
     private var isReady = false
-    /// The newest backends, and those that the kernel has; nil until they are known.
-    private var backends: (new: Backends?, known: Backends) = (nil, [:])
+    /// The newest backends, those of the last update that began, and of the last one that ended.
+    private var backends: (new: Backends?, known: Backends?, applied: Backends?) = (nil, nil, nil)
+    /// Tasks that wait for this node's confirmation, and since when.
+    private var leaving: [(task: LeavingTask, since: Moment)] = []
     private var repairs = (
         whole: Moment.zero, isWholeDue: false, isHostDue: false, notBefore: Moment.zero
     )
@@ -122,7 +124,8 @@ package struct NetworkUpkeep: Sendable {
             lanes.update.isBusy = true
             jobs.append(
                 isReady
-                    ? .update(NodePlan(assignment, backends.new, after: backends.known)) : .prepare
+                    ? .update(NodePlan(assignment, backends.new, after: backends.known ?? [:]))
+                    : .prepare
             )
             if isReady, let new = backends.new { backends.known = new }
         }
@@ -184,7 +187,9 @@ package struct NetworkUpkeep: Sendable {
             let hadFailed = lanes.update.fault != nil
             (isReady, repairs.whole, lanes.update, lanes.repair) = (true, now, free, free)
             if hadFailed { return [NodeLog(.info, "container networking is set up")] }
-        case .update: (lanes.update.isBusy, lanes.update.fault) = (false, nil)
+        case .update:
+            (lanes.update.isBusy, lanes.update.fault) = (false, nil)
+            backends.applied = backends.known
         case .repair:
             repairs.notBefore = now.advanced(milliseconds: Rules.hostPause)
             lanes.repair = free
@@ -208,6 +213,27 @@ package struct NetworkUpkeep: Sendable {
         case .repair: lanes.repair = Lane(due: failed.due)
         }
         return note([OverlayProblem(.gateway, "\(fault)")])
+    }
+
+    // MARK: Drains
+
+    mutating func note(_ task: LeavingTask, at now: Moment) { leaving.append((task, now)) }
+
+    /// The leaving tasks to which the kernel has stopped sending new connections.
+    mutating func confirmations(at now: Moment) -> [TaskID] {
+        var confirmed: [TaskID] = []
+        leaving.removeAll { [runsTasks, applied = backends.applied] task, since in
+            let isAvoided = task.attachments.allSatisfy { attachment in
+                guard let applied else { return !runsTasks }
+                return attachment.addresses.compactMap { InterfaceIP($0) }.allSatisfy {
+                    applied["\(attachment.network)"]?.leads(to: $0.address) != true
+                }
+            }
+            if isAvoided { confirmed.append(task.task) }
+            return isAvoided
+                || since.advanced(milliseconds: Work.Rules.confirmationMilliseconds) <= now
+        }
+        return confirmed
     }
 
     // MARK: Problems

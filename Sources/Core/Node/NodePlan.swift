@@ -16,6 +16,12 @@ package struct NetworkBackends: Hashable, Sendable {
 
     package init() {}
 
+    /// Whether a virtual address prefers the task with this address.
+    func leads(to address: IPv4Address) -> Bool {
+        // Unordered: any one will do.
+        !draining.contains(address) && services.values.contains { $0.contains(address) }
+    }
+
     /// The addresses of all tasks that may have connections.
     fileprivate var addresses: Set<IPv4Address> {
         // Unordered: the result is a set.
@@ -37,11 +43,13 @@ package struct NodePlan: Hashable, Sendable {
     /// Nil until the backends are known; what the kernel has stays.
     package private(set) var balance: Balance?
     package let mesh: RoutingMesh?
+    package let wireGuardPeers: [IPv4Address: WireGuardKey]
     /// Each task's ports behind the published ones.
     package private(set) var taskPorts: [OverlayID: [NodePort: UInt16]] = [:]
 
     package init(_ assignment: Assignment, _ backends: Backends?, after old: Backends) {
         mesh = assignment.routingMesh
+        wireGuardPeers = assignment.wireGuardPeers
         for (id, task) in assignment.tasks {
             taskPorts[OverlayID(id)] = assignment.meshPorts(of: task)
         }

@@ -49,11 +49,11 @@ package struct TaskPlan: Sendable {
     }
     private var sandboxName: String { standalone == nil ? name : "\(name).\(task.id)" }
 
-    /// The task's networks in Docker's order: by name, the internal ones last.
+    /// The task's overlay networks in Docker's order: by name, the internal ones last.
     package var attachments: [(network: SwarmCore.Network, addresses: [InterfaceAddress])] {
         var all: [(network: SwarmCore.Network, addresses: [InterfaceAddress])] = []
         for place in task.attachments {
-            if let network = assignment.networks[place.network] {
+            if let network = assignment.networks[place.network], network.spec.isOverlay {
                 all.append((network, place.addresses))
             }
         }
@@ -62,11 +62,24 @@ package struct TaskPlan: Sendable {
             + all.filter { $0.network.spec.isInternal }
     }
 
+    private var engineNetworks: EngineNetworks {
+        if let standalone { return standalone.setup.engineNetworks }
+        let all = assignment.engineNetworks(of: task)
+        return all.isEmpty ? .absent : all.allSatisfy(\.spec.isInternal) ? .closed : .routed
+    }
+
+    /// Whether all of its networks are internal.
+    private var isClosed: Bool {
+        namedNetworks.allSatisfy(\.spec.isInternal) && engineNetworks != .routed
+            && !(namedNetworks.isEmpty && engineNetworks == .absent)
+    }
+
     // MARK: Interfaces
 
     /// The ports that lead to this task alone; the node chooses a number for those without one.
     package var hostPorts: [PortConfig] {
-        task.template.value.endpoint.ports.filter { $0.mode == .host }
+        if isClosed || engineNetworks == .routed { return [] }
+        return task.template.value.endpoint.ports.filter { $0.mode == .host }
             .map { port in
                 // An earlier attempt may have told managers of its choice.
                 let known = task.status.ports.first {
@@ -90,8 +103,13 @@ package struct TaskPlan: Sendable {
     package func container(pid: Int32, ports: [PortConfig] = []) -> AttachedContainer {
         let legs: [ContainerLeg] = attachments.flatMap { network, addresses -> [ContainerLeg] in
             guard let id = OverlayID("\(network.id)") else { return [] }
-            return addresses.compactMap { InterfaceIP($0) }
-                .map { ContainerLeg(network: id, address: $0) }
+            let config = task.template.value.networks.first { $0.target == "\(network.id)" }
+            return addresses.compactMap { InterfaceIP($0) }.map { address in
+                var leg = ContainerLeg(network: id, address: address)
+                leg.name = config?.interface
+                leg.settings = (config?.sysctls ?? []).map { KernelSetting($0.path, $0.value) }
+                return leg
+            }
         }
         var container = AttachedContainer(
             id: OverlayID(task.id),
@@ -104,10 +122,12 @@ package struct TaskPlan: Sendable {
             PortClaim(service: "\($0)", rank: task.observed == .running ? 1 : 0)
         }
         if let setup = standalone?.setup {
-            (container.sysctls, container.hostPorts) = (setup.sysctls, setup.published)
-            container.engineNetworks = setup.engineNetworks
+            (container.sysctls, container.hostPorts) = (
+                setup.sysctls, isClosed ? [:] : setup.published
+            )
         }
-        for port in ports where port.mode == .host {
+        container.engineNetworks = engineNetworks
+        for port in ports where port.mode == .host && !hostPorts.isEmpty {
             container.hostPorts[port.onNode] = UInt16(clamping: port.target)
         }
         return container
@@ -149,16 +169,17 @@ package struct TaskPlan: Sendable {
             service: "\(task.service ?? .none)",
             stack: task.template.value.serviceAnnotations.stack
         )
-        request.isInternal =
-            !named.isEmpty && named.allSatisfy { $0.spec.isInternal }
-            && standalone?.setup.engineNetworks ?? .absent == .absent
+        request.isInternal = isClosed && engineNetworks == .absent
         request.upstreams = upstreams
         request.files.resolvConf = standalone?.setup.resolvConf
         return request
     }
 
     private var upstreams: [UpstreamChoice] {
-        if standalone?.setup.hasEngineResolver == true {
+        // dockerd has a resolver on all of its networks but `bridge`.
+        if standalone?.setup.hasEngineResolver
+            ?? assignment.engineNetworks(of: task).contains(where: { !$0.spec.isPredefined })
+        {
             let engine = SocketEndpoint(address: ResolvConf.engineAddress, port: 53)
             return [UpstreamChoice(engine, fromSandbox: true)]
         }

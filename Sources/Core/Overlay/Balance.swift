@@ -58,6 +58,7 @@ package struct Balance: Hashable, Sendable {
 /// A container's interface on the mesh's network, where only published ports are open.
 package struct MeshLeg: Hashable, Sendable {
     package let interface: String
+    package let subnet: CIDR
     /// The container's ports by the published ones, which the mesh asks for.
     package let ports: [NodePort: UInt16]
 }
@@ -79,7 +80,11 @@ extension OverlayTables {
         }
         let place = container.legs.firstIndex { $0.network == mesh?.network.id }
         let leg = place.map {
-            MeshLeg(interface: container.interface($0), ports: container.meshPorts)
+            MeshLeg(
+                interface: container.interface($0),
+                subnet: container.legs[$0].address.subnet,
+                ports: container.meshPorts
+            )
         }
         return Balance(.container(leg), services: all)
     }
@@ -111,7 +116,11 @@ extension OverlayPlan {
             return missing > 0 && shown?.role == wanted.role ? wanted.role.ways : []
         }
         guard let shown, shown.role == wanted.role, missing == 0 || wanted.role.ways.isEmpty else {
-            return wanted.role.ways + [.loadBalance(wanted)]
+            var ways = wanted.role.ways
+            if shown == nil, case .container(_?) = wanted.role {
+                ways.append(.removeEarlierAnswerRule)
+            }
+            return ways + [.loadBalance(wanted)]
         }
         let change = BalanceChange(from: shown, to: wanted)
         if change.isEmpty { return [] }
@@ -141,7 +150,7 @@ extension Balance.Role {
                         tunnel: leg.interface
                     ),
                     .setAnswerRoute(by: Self.anyMesh, interface: leg.interface),
-                    .addAnswerRule(.marked),
+                    .addAnswerRule(.marked(leg.subnet)),
                 ]
         case .mesh(_, let gateway):
             [

@@ -20,6 +20,8 @@ extension KernelView {
             change(.network(network)) {
                 $0[name] = NetworkDevice(kind: .tunnel, mtu: end.payload)
             }
+        case .addWireGuard(let name, let mtu):
+            change(.network(.wireGuard)) { $0[name] = NetworkDevice(kind: .other, mtu: mtu) }
         case .setNode(let node, let hardware, let tunnel):
             change(place) { $0[tunnel]?.rows.nodes[hardware] = node }
         case .setNeighbour(let address, let hardware, let tunnel):
@@ -30,7 +32,9 @@ extension KernelView {
                 devices[name]?.addresses = (addresses + [address]).sorted()
             }
         case .raise(let name): change(place) { $0[name]?.isUp = true }
-        case .addRoute, .reflect, .stopLearning, .setAnswerRoute, .addAnswerRule: break
+        case .addRoute, .reflect, .stopLearning, .setAnswerRoute, .addAnswerRule,
+            .removeEarlierAnswerRule, .setWireGuard, .addDefaultRoute:
+            break
         case .join(let port, let bridge):
             change(place) { devices in
                 if devices[port]?.bridge != bridge { devices[port]?.isIsolated = false }

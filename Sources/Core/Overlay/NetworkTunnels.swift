@@ -12,6 +12,8 @@ struct NetworkTunnels {
     let devices: [String: NetworkDevice]
     private let network: OverlayID
     private let end: TunnelEnd?
+    /// The namespace that the tunnels send from.
+    private let underlay: OverlayPlace
 
     /// `own`: the addresses on the network that this node has, whatever other nodes say.
     ///
@@ -23,14 +25,17 @@ struct NetworkTunnels {
         _ shown: [String: NetworkDevice]
     ) {
         self.network = network.id
-        end = tables.tunnel
+        let end = tables.tunnel.map(network.end)
+        self.end = end
+        underlay = network.isEncrypted ? .network(.wireGuard) : .node
         var devices: [String: NetworkDevice] = [:]
         for (subnet, number) in network.tunnels.sorted(by: { $0.key < $1.key }) {
-            guard let end = tables.tunnel else { break }
+            guard let end, !network.isEncrypted || tables.encryption != nil else { break }
             let name = Self.prefix + "\(number)"
             var device = NetworkDevice(
                 kind: .tunnel,
-                mark: "port \(end.port) address \(end.mtu == nil ? "any" : "\(end.address)")",
+                mark: "port \(end.port) address \(end.mtu == nil ? "any" : "\(end.address)")"
+                    + (network.isEncrypted ? " encrypted" : ""),
                 mtu: end.payload,
                 bridge: OverlayLayout.networkBridge,
                 isUp: true
@@ -75,7 +80,7 @@ struct NetworkTunnels {
             var actions: [OverlayAction] = []
             if kept[name] == nil, let end, let number = Self.number(name) {
                 let addition = OverlayAction.addTunnel(name, number: number, end, in: network)
-                operations.append(OverlayOperation(place: .node, action: addition))
+                operations.append(OverlayOperation(place: underlay, action: addition))
                 actions += [
                     .join(port: name, bridge: OverlayLayout.networkBridge),
                     .stopLearning(port: name),

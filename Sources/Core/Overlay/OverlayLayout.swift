@@ -125,9 +125,9 @@ struct OverlayLayout {
             if isTaken { throw .addressTaken(leg.address) }
             legs.append(planned)
         }
-        let leavesNode =
-            container.legs.isEmpty || !container.hostPorts.isEmpty
-            || container.legs.contains { byID[$0.network]?.isInternal == false }
+        // A published port does not open an internal network.
+        let own = container.legs.compactMap { byID[$0.network] }.filter { !$0.isIngress }
+        let leavesNode = own.isEmpty || own.contains { !$0.isInternal }
         if let gateway, leavesNode, container.engineNetworks != .routed {
             guard let address = egress?.take(for: container) else { throw .noEgressAddress }
             let planned = gatewayLeg(of: container, address, gateway)

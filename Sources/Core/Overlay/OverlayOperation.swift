@@ -40,6 +40,11 @@ package enum OverlayAction: Hashable, Sendable {
     )
     /// Adds a VXLAN device to a network's namespace, whose packets leave by this one.
     case addTunnel(String, number: UInt32, TunnelEnd, in: OverlayID)
+    /// Adds an interface to WireGuard's namespace, whose encrypted packets leave by this one.
+    case addWireGuard(String, mtu: Int)
+    /// Replaces the interface's key, port and peers; sessions with the remaining peers go on.
+    case setWireGuard(Encryption, TunnelEnd)
+    case addDefaultRoute(interface: String)
     /// Sets the node behind a tunnel that has a hardware address; nil removes it.
     case setNode(IPv4Address?, of: HardwareAddress, tunnel: String)
     /// Sets what containers hear that ask for an address's hardware address; nil removes it.
@@ -52,6 +57,8 @@ package enum OverlayAction: Hashable, Sendable {
     case setAnswerRoute(by: IPv4Address, interface: String)
     /// Adds the rule, unless it is there.
     case addAnswerRule(AnswerRule)
+    /// Removes the rule of earlier versions, which picked every marked packet.
+    case removeEarlierAnswerRule
     case join(port: String, bridge: String)
     case isolate(port: String)
     /// Lets the bridge send packets back through the port that they came by: a container may ask
@@ -78,8 +85,8 @@ package enum OverlayAction: Hashable, Sendable {
 
 /// The packets that leave by the route for answers.
 package enum AnswerRule: Hashable, Sendable {
-    /// Those that the packet filter has marked.
-    case marked
+    /// Those that the packet filter has marked with an address of this subnet.
+    case marked(CIDR)
     /// All but those that come in by this interface.
     case notFrom(String)
 }
@@ -91,7 +98,7 @@ package struct KernelSetting: Hashable, Sendable {
     /// Whether a kernel without the setting needs none.
     package let isOptional: Bool
 
-    init(_ name: String, _ value: String, isOptional: Bool = false) {
+    package init(_ name: String, _ value: String, isOptional: Bool = false) {
         self.name = name
         self.value = value
         self.isOptional = isOptional

@@ -44,13 +44,16 @@ package struct OverlayPlan: Sendable {
         self.tables = tables
         layout = OverlayLayout(tables, view)
         let unread = tables.gateway == nil ? nil : view.forwardFilterProblem
+        let hasNoKey = tables.encryption == nil && layout.networks.contains(where: \.isEncrypted)
         problems =
             layout.problems + [unread].compactMap { $0 }.map { OverlayProblem(.firewall, $0) }
+            + (hasNoKey ? [OverlayProblem(.encryption, "install wireguard-tools")] : [])
         removeLeftovers()
         planGateway()
         planFirewalls()
         let networks = layout.networks.map { ($0, tunnels(of: $0)) }
         planGuard(networks.map(\.1))
+        planEncryption()
         for (network, tunnels) in networks { plan(network, tunnels) }
         for (container, legs) in layout.containers where !container.hasEnded {
             plan(container, legs)
@@ -83,11 +86,13 @@ package struct OverlayPlan: Sendable {
         for id in view.brokenNamespaces.sorted() { operations.append(.node(.removeNamespace(id))) }
         var used = Set(layout.networks.map(\.id))
         if tables.mesh != nil { used.insert(.mesh) }
+        if layout.networks.contains(where: \.isEncrypted) { used.insert(.wireGuard) }
         for (id, devices) in view.networks.sorted(by: { $0.key < $1.key }) {
             operations += leftovers(in: .network(id), devices)
             if tables.isComplete, !used.contains(id) {
                 // The next device with this VXLAN number may come before the namespace has ended.
-                for name in devices.keys.sorted() where devices[name]?.kind == .tunnel {
+                for name in devices.keys.sorted()
+                where devices[name]?.kind == .tunnel || name == tables.encryption?.device {
                     operations.append(OverlayOperation(place: .network(id), action: .remove(name)))
                 }
                 operations.append(.node(.removeNamespace(id)))
@@ -223,6 +228,13 @@ package struct OverlayPlan: Sendable {
         }
     }
 
+    private mutating func planEncryption() {
+        guard let encryption = tables.encryption, let end = tables.tunnel,
+            layout.networks.contains(where: \.isEncrypted)
+        else { return }
+        add(.encryption, encryption.operations(from: view.networks[.wireGuard], at: end))
+    }
+
     private mutating func plan(_ network: OverlayNetwork, _ tunnels: NetworkTunnels?) {
         let place = OverlayPlace.network(network.id)
         var operations: [OverlayOperation] = []
@@ -239,7 +251,9 @@ package struct OverlayPlan: Sendable {
         operations +=
             tunnels?.operations(
                 from: view.networks[network.id] ?? [:],
+                // Tunnels end with the namespace that they send from.
                 isRebuilt: rebuilt.contains(place)
+                    || network.isEncrypted && view.networks[.wireGuard] == nil
             ) ?? []
         add(.network(network.id), operations)
     }
@@ -296,6 +310,10 @@ package struct OverlayPlan: Sendable {
                     in: leg.place
                 )
             )
+            let own = container.legs.first { .network($0.network) == leg.place }?.settings ?? []
+            actions += own.map {
+                .set(KernelSetting($0.name.replacing("IFNAME", with: leg.mark.interface), $0.value))
+            }
             actions.append(.addAddress(leg.mark.address, interface: leg.mark.interface))
             actions.append(.raise(leg.mark.interface))
             actions += leg.routes.map { .addRoute($0.destination, by: $0.router) }

@@ -6,6 +6,8 @@ package struct OverlayTables: Hashable, Sendable {
     package var gateway: GatewayBridge?
     /// This node's end of tunnels; nil for networks of this node alone.
     package var tunnel: TunnelEnd?
+    /// Nil if the node cannot encrypt.
+    package var encryption: Encryption?
     /// The containers of other nodes by networks.
     ///
     /// The ways to them stay for networks that are missing here, since a daemon that starts again
@@ -98,6 +100,11 @@ package struct OverlayNetwork: Hashable, Sendable {
     package let mtu: Int
     /// Whether the network alone gives its containers no way out of the node.
     package let isInternal: Bool
+    /// Whether it only carries the connections of published ports.
+    package var isIngress = false
+    package var isEncrypted = false
+    /// Whether the user has chosen the MTU, so that it holds whatever the node's interface has.
+    package var isMTUFixed = false
 
     package init(
         id: OverlayID,
@@ -115,7 +122,15 @@ package struct OverlayNetwork: Hashable, Sendable {
 
     /// The MTU of the network's legs on a node with this end of tunnels.
     func mtu(through tunnel: TunnelEnd?) -> Int {
-        tunnels.isEmpty ? mtu : min(mtu, tunnel?.payload ?? mtu)
+        tunnels.isEmpty ? mtu : min(mtu, tunnel.map { end(of: $0).payload } ?? mtu)
+    }
+
+    /// The node's end with the MTU of this network's tunnels.
+    func end(of node: TunnelEnd) -> TunnelEnd {
+        var end = node
+        if isEncrypted { end.payload -= Encryption.overhead }
+        if isMTUFixed { end.payload = max(end.payload, mtu) }
+        return end
     }
 }
 
@@ -166,22 +181,30 @@ package struct AttachedContainer: Hashable, Sendable {
         self.namespaceNumber = namespaceNumber
         self.legs = legs
         self.egress = egress
-        numbers = Array(0...legs.count)
+        numbers = []
+        keep(numbers: [:])
     }
 
     /// The name of a leg's interface; the place after the last leg is that on the gateway bridge.
     ///
     /// dockerd fails if the name that it wants for an interface of its own is in use.
     func interface(_ place: Int) -> String {
-        "\(engineNetworks == .absent ? "eth" : "swarm")\(numbers[place])"
+        if place < legs.count, let name = legs[place].name { return name }
+        return "\(engineNetworks == .absent ? "eth" : "swarm")\(numbers[place])"
     }
 
     /// Keeps the names of the interfaces that the container has; new ones get the lowest free names.
     ///
     /// `known`: their numbers by address, and under nil that of the one on the gateway bridge.
     private mutating func keep(numbers known: [InterfaceIP?: Int]) {
-        let kept = legs.map { known[$0.address] } + [known[nil]]
-        var free = (0...).lazy.filter { !kept.contains($0) }.makeIterator()
+        // Interfaces that the user has named have numbers of their own, and may have taken `ethN`.
+        let named = legs.compactMap(\.name)
+        let kept =
+            legs.enumerated().map { $1.name == nil ? known[$1.address] : 1_000 + $0 } + [known[nil]]
+        var free = (0...).lazy.filter { (number: Int) in
+            !kept.contains(number) && !named.contains("eth\(number)")
+        }
+        .makeIterator()
         numbers = kept.map { $0 ?? free.next() ?? 0 }
     }
 
@@ -237,6 +260,10 @@ package struct ContainerLeg: Hashable, Sendable {
     package let network: OverlayID
     package let address: InterfaceIP
     package let hardware: HardwareAddress
+    /// The interface's name, if the user has chosen it.
+    package var name: String?
+    /// The user's sysctls; `IFNAME` in their names stands for the interface.
+    package var settings: [KernelSetting] = []
 
     /// `hardware`: nil for the one that follows from the address.
     package init(network: OverlayID, address: InterfaceIP, hardware: HardwareAddress? = nil) {
@@ -254,6 +281,7 @@ package enum OverlaySubject: Hashable, Sendable, CustomStringConvertible {
     /// The rules in the chains and zones of the machine's other firewalls.
     case firewall
     case neighbourTable
+    case encryption
     case network(OverlayID)
     case container(OverlayID)
     /// A published port, which another program of this node may hold.
@@ -270,6 +298,7 @@ package enum OverlaySubject: Hashable, Sendable, CustomStringConvertible {
         case .gateway: "gateway bridge"
         case .firewall: "the machine's firewall"
         case .neighbourTable: "size of the neighbour table"
+        case .encryption: "WireGuard"
         case .network(let id): "network \(id)"
         case .container(.mesh): "routing mesh"
         case .container(let id): "container \(id)"

@@ -7,6 +7,8 @@ package struct OverlayID: Hashable, Comparable, Sendable, CustomStringConvertibl
 
     /// The routing mesh, which has a namespace like a network and legs like a container.
     package static let mesh = OverlayID(known: "mesh")
+    /// The namespace from which encrypted networks send.
+    package static let wireGuard = OverlayID(known: "wireguard")
 
     package let description: String
 

@@ -8,17 +8,21 @@ package struct TunnelEnd: Hashable, Sendable {
     package let port: UInt16
     /// The MTU of the interface with the address; nil if a router translates the address.
     package let mtu: Int?
+    /// The largest packet of a container that one packet of the node can carry, in bytes.
+    package internal(set) var payload: Int
+
+    /// The headers of Ethernet, VXLAN, UDP and IPv4, in bytes.
+    package static let overhead = 50
 
     package init(address: IPv4Address, port: UInt16, mtu: Int?) {
         self.address = address
         self.port = port
         self.mtu = mtu
+        payload = (mtu ?? 1500) - Self.overhead
     }
 
-    /// The largest packet of a container that one packet of the node can carry, in bytes.
-    ///
-    /// The headers of Ethernet, VXLAN, UDP and IPv4 take 50.
-    package var payload: Int { (mtu ?? 1500) - 50 }
+    /// The UDP port of encrypted networks.
+    package var wireGuardPort: UInt16 { port &- 1 }
 }
 
 /// An interface of a container on another node.

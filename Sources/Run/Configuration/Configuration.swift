@@ -174,7 +174,7 @@ extension Configuration {
     package struct Overlay: Hashable, Sendable {
         /// Whether virtual addresses that were added by hand lead to their backends.
         package var balances: Bool
-        /// The node's IPv4 addresses at which published ports answer.
+        /// The node's addresses at which published ports answer.
         package var publish: [CIDR]
         /// Whether a machine that is no router forwards only the packets of containers.
         package var limitsForwarding: Bool

@@ -88,10 +88,8 @@ extension ConfigurationReader {
         let balances = try reader.bool("balance") ?? false
         let limitsForwarding = try reader.bool("limitForwarding") ?? true
         let isGiven = reader.value("publish") != nil
-        let wanted = "IPv4 subnets such as 10.9.0.0/16, or 0.0.0.0/0 for all addresses"
-        let publish = try reader.list("publish", as: wanted) { text in
-            CIDR(text).flatMap { if case .v4 = $0.network { $0 } else { nil } }
-        }
+        let wanted = "subnets such as 10.9.0.0/16, or 0.0.0.0/0 and ::/0 for all addresses"
+        let publish = try reader.list("publish", as: wanted) { CIDR($0) }
         try reader.finish()
         let everywhere = CIDR(around: .v4(IPv4Address(0)), prefixBits: 0).map { [$0] } ?? []
         return Configuration.Overlay(

@@ -33,6 +33,8 @@ package struct AgentHooks: Sendable {
     package var drain: @Sendable (TaskID) async throws -> Void
     /// Removes the interfaces and closes the resolver; the task has ended.
     package var unwire: @Sendable (TaskID) async throws -> Void
+    /// The task's networks that the engine provides.
+    package var engineNetworks: @Sendable (SwarmTask) -> [Network] = { _ in [] }
     /// Tells the operator of something that does not make a task fail.
     package var warn: @Sendable (String) -> Void = { _ in }
     /// Changes the body that creates the task's container, for mounts of Docker's socket.

@@ -47,7 +47,7 @@ final class AgentSteps: Sendable {
                 state.steps[id] = Task { await run(id, step, task, engine) }
                 return nil
             case .cancel(let id): return state.steps.removeValue(forKey: id)
-            case .report, .attach, .standalone: preconditionFailure("\(output) is no step")
+            case .report, .attach, .standalone, .drain: preconditionFailure("\(output) is no step")
             }
         }
         outdated?.cancel()

@@ -279,7 +279,7 @@ struct ContainerBody {
         return body
     }
 
-    private static func object(_ labels: Labels) -> JSONValue {
+    static func object(_ labels: Labels) -> JSONValue {
         .object(labels.entries.map { JSONMember($0.key, .string($0.value)) })
     }
 }

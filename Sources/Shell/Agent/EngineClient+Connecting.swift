@@ -40,7 +40,9 @@ extension EngineClient {
         _ node: AgentNode
     ) async throws(EngineFault) -> NodeDescription {
         var description = Self.description(info, node)
-        let more = isPodman ? [Self.plugin("Log", Podman.logDriver)] : try await managedPlugins()
+        let drivers = ["bridge", "ipvlan", "macvlan"].map { Self.plugin("Network", $0) }
+        let more =
+            isPodman ? [Self.plugin("Log", Podman.logDriver)] : try await drivers + managedPlugins()
         for plugin in more where description.engine?.plugins.contains(plugin) == false {
             description.engine?.plugins.append(plugin)
         }
@@ -117,7 +119,7 @@ extension EngineClient {
                 engine.labels[String(key)] = parts.dropFirst().first.map { String($0) } ?? ""
             }
         }
-        // The node connects networks itself, whatever drivers the engine has. Earlier versions do
+        // The node connects these networks itself, whatever the engine has. Earlier versions do
         // not name `host`, and get no tasks on it.
         engine.plugins = [plugin("Network", "host"), plugin("Network", "overlay")]
         for kind in ["Log", "Volume"] {

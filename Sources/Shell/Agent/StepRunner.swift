@@ -7,6 +7,8 @@ struct StepRunner: Sendable {
     /// Time for a registry to begin its answer; dockerd gives up before.
     private static let registryMilliseconds: Int64 = 120_000
 
+    private static let networkTurns = Turns()
+
     let engine: EngineClient
     let node: AgentNode
     let hooks: AgentHooks
@@ -33,6 +35,9 @@ struct StepRunner: Sendable {
             return .container(try await engine.stop(container, graceSeconds: grace))
         case .removeNetworkContainer(let container):
             try await engine.removeNetworkContainer(container)
+            if task.map({ !hooks.engineNetworks($0).isEmpty }) ?? !engine.isPodman {
+                try await Self.networkTurns.take { await engine.removeUnusedNetworks() }
+            }
         case .removeContainer(let container):
             try await engine.removeContainers(container, of: id)
             try await hooks.clear(id)
@@ -52,15 +57,11 @@ struct StepRunner: Sendable {
             guard let spec = task.template.value.spec.container else { break }
             try await pull(spec)
         case .createNetworkContainer:
-            let body = try ContainerBody(task, on: node)
-                .networkContainer(onHost: hooks.isOnHost(task))
-            let name = Work.networkContainerName(of: task.id)
-            let container = try await engine.withPauseImage { () throws(EngineFault) in
-                try await engine.create(name, body, for: task.id)
-            }
-            guard case .created = container.state else { return .container(container) }
-            return .container(try await engine.start(container.id))
-        case .wire(let pid): return .wired(try await hooks.wire(task, pid))
+            return .container(try await createPauseContainer(of: task))
+        case .wire(let pid):
+            let ports = try await hooks.wire(task, pid)
+            if !ports.isEmpty || hooks.engineNetworks(task).isEmpty { return .wired(ports) }
+            return .wired(try await engine.publishedPorts(of: task))
         case .serve(let pid): try await hooks.serve(task, pid)
         case .create(let network):
             let body = try await taskContainer(task, in: network)
@@ -74,6 +75,28 @@ struct StepRunner: Sendable {
         default: preconditionFailure("\(step) does not lead to a running task")
         }
         return .done
+    }
+
+    private func createPauseContainer(of task: SwarmTask) async throws -> ContainerSight? {
+        let (own, networks) = (try ContainerBody(task, on: node), hooks.engineNetworks(task))
+        let body =
+            networks.isEmpty
+            ? own.networkContainer(onHost: hooks.isOnHost(task))
+            : own.networkContainer(on: networks)
+        @Sendable func create() async throws -> ContainerSight? {
+            for network in networks { try await engine.provide(network) }
+            let name = Work.networkContainerName(of: task.id)
+            let container = try await engine.withPauseImage { () throws(EngineFault) in
+                try await engine.create(name, body, for: task.id)
+            }
+            guard case .created = container.state else { return container }
+            for network in networks.dropFirst() {
+                try await engine.connect(container.id, of: task, to: network)
+            }
+            return try await engine.start(container.id)
+        }
+        // Otherwise two tasks would both create a network, or one would remove it under the other.
+        return networks.isEmpty ? try await create() : try await Self.networkTurns.take(create)
     }
 
     private func taskContainer(_ task: SwarmTask, in network: String) async throws -> JSONValue {
@@ -142,5 +165,21 @@ struct StepRunner: Sendable {
         case .lost(let error): return Work.Failure(error.isUnsent ? .passing : .unknown, "\(fault)")
         case .unreadable: return Work.Failure(.unknown, "\(fault)")
         }
+    }
+}
+
+/// Runs pieces of work one after another.
+private actor Turns {
+    private var last: Task<Void, Never>?
+
+    func take<Value: Sendable>(
+        _ work: @escaping @Sendable () async throws -> Value
+    ) async throws -> Value {
+        let task = Task { [last] in
+            await last?.value
+            return try await work()
+        }
+        last = Task { _ = await task.result }
+        return try await task.value
     }
 }

@@ -177,7 +177,7 @@ package final class ManagerLink {
         case .renewed(let certificate):
             renew(PortIdentity(root: identity.root, certificate: certificate, key: pending.key))
         case .sendLog(let id, _, _, let manager): routes.note(id, to: manager)
-        case .assign, .settled, .isolated, .removed, .trouble: break
+        case .assign, .settled, .isolated, .removed, .trouble, .leaving, .drained: break
         }
     }
 

@@ -25,6 +25,10 @@ extension Balance {
               type nat hook output priority -100;
               ip daddr vmap @choose
             }
+            chain forwarded {
+              type nat hook prerouting priority -100;
+              ip daddr vmap @choose
+            }
 
             """
     }
@@ -95,6 +99,7 @@ extension Balance {
     /// apart connections of one client port through several nodes; `keepReplyPath` makes the last
     /// four the connection's mark, and writes the mark of its answers into their hardware address.
     private static func text(of leg: MeshLeg) -> String {
+        let mark = leg.subnet.mark
         let ports = leg.ports.sorted { $0.key < $1.key }
         let open = ports.map { "\($0.key.transport.rawValue) . \($0.key.number)" }
         let redirects = ports.map { port, target in
@@ -120,7 +125,7 @@ extension Balance {
             }
             chain answer {
               type route hook output priority -150;
-              ct direction reply ct mark != 0 meta mark set ct mark
+              ct direction reply ct mark & \(mark.mask) == \(mark.value) meta mark set ct mark
             }
 
             """

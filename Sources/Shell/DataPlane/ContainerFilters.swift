@@ -113,8 +113,8 @@ final class ContainerFilters: Sendable {
         }
     }
 
-    /// Forgets the container's connections to dead backends, and those to others that have left
-    /// without an answer; returns why it failed.
+    /// Forgets the container's connections to dead backends, and to others that have left if these
+    /// have not answered or are reached by UDP; returns why it failed.
     func forget(_ dead: Set<IPv4Address>, in path: NamespacePath) -> String? {
         let filter = filters.withLock { filters in
             defer { filters[path]?.hasLostBackends = false }
@@ -123,8 +123,10 @@ final class ContainerFilters: Sendable {
         guard let filter, filter.hasLostBackends || !dead.isEmpty else { return nil }
         do throws(NetlinkRefusal) {
             try filter.socket.forgetConnections { connection in
-                dead.contains(connection.backend)
-                    || !connection.isAnswered && filter.balance.hasLost(connection)
+                let mayMove =
+                    !connection.isAnswered || connection.transport == NodePort.Transport.udp.number
+                return dead.contains(connection.backend)
+                    || mayMove && filter.balance.hasLost(connection)
             }
             return nil
         } catch {

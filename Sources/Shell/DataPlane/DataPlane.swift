@@ -38,9 +38,15 @@ package final class DataPlane: Sendable {
 
     let settings: DataPlaneSettings
     private let state: Mutex<State>
+    private let publish: @Sendable (PublishedPorts?, _ isRepair: Bool) -> Void
 
-    package init(_ settings: DataPlaneSettings = DataPlaneSettings()) {
+    /// `publish` gets the node's ports after each change; it may block.
+    package init(
+        _ settings: DataPlaneSettings = DataPlaneSettings(),
+        publish: @escaping @Sendable (PublishedPorts?, _ isRepair: Bool) -> Void = { _, _ in }
+    ) {
         self.settings = settings
+        self.publish = publish
         state = Mutex(State(memory: Reconciler.Memory(settings)))
     }
 
@@ -146,6 +152,7 @@ package final class DataPlane: Sendable {
         let parts =
             container.legs.map { OverlaySubject.network($0.network) }
             + container.hostPorts.keys.map { .port($0) }
+            + (networks.contains(where: \.isEncrypted) ? [.encryption] : [])
         try Self.check(problems, parts + [.gateway, .container(container.id)])
     }
 
@@ -229,7 +236,7 @@ package final class DataPlane: Sendable {
 
     /// What else failed in the last attempt and concerns all containers.
     package var warnings: [OverlayProblem] {
-        problems { $0.isShared || $0 == .container(.mesh) }
+        problems { $0.isShared || $0 == .container(.mesh) || $0 == .encryption }
     }
 
     /// How often the node's rules were restored after another program removed or changed them.
@@ -325,6 +332,11 @@ package final class DataPlane: Sendable {
         let problems =
             reconciler.run(job.tables, &memory, isBalancing: job.isBalancing)
             + reconciler.forget(job.dead, job.tables, memory)
+        switch memory.view.map({ $0.rules[.ports] }) {
+        case .loaded(.ports(let ports))??: publish(ports, job.repair != nil)
+        case .some(nil): publish(nil, false)
+        default: break
+        }
         // Callers find the work done once they go on.
         let goesOn = state.withLock { state in
             state.memory = memory

@@ -33,7 +33,9 @@ struct HelperProgram: Sendable {
     }
 
     /// Debian's packages of the programs that have to be there.
-    private static let packages = ["ip": "iproute2", "bridge": "iproute2", "nft": "nftables"]
+    private static let packages = [
+        "ip": "iproute2", "bridge": "iproute2", "nft": "nftables", "wg": "wireguard-tools",
+    ]
 
     /// Returns its standard output.
     @discardableResult
@@ -70,6 +72,14 @@ struct HelperProgram: Sendable {
                 + " or create the swarm with another --data-path-port"
         }
         return "\(command): \(reason)"
+    }
+}
+
+extension HelperProgram {
+    /// A program with arguments that have no spaces.
+    init(_ line: String) {
+        let words = line.split(separator: " ").map { String($0) }
+        self.init(name: words.first ?? "", arguments: Array(words.dropFirst()))
     }
 }
 

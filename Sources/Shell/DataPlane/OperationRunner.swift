@@ -22,6 +22,7 @@ package struct OperationRunner: Sendable {
         case setting(KernelSetting)
         case balance(Balance, ContainerFilters, NamespacePath)
         case rows([TunnelRow], tunnel: String)
+        case wireGuard(String, mtu: Int, namespace: String)
     }
 
     /// Carries out the operations in order, up to the first that fails; returns why it did.
@@ -97,6 +98,15 @@ package struct OperationRunner: Sendable {
                 "rule add pref \(OverlayAction.answers) \(rule.text) lookup \(OverlayAction.answers)",
                 harmless: "File exists"
             )
+        case .removeEarlierAnswerRule:
+            Self.ip(
+                "rule delete pref \(OverlayAction.answers) not fwmark 0/0xffffffff",
+                harmless: "No such file"
+            )
+        case .addWireGuard(let name, let mtu):
+            .wireGuard(name, mtu: mtu, namespace: settings.path(of: .network(.wireGuard)))
+        case .setWireGuard(let encryption, let end):
+            .program(WireGuard.configuring(encryption, at: end))
         case .loadRules(let rules): .program(.nft(settings.text(of: rules)))
         case .removeRules(let table): .program(.nft(settings.removal(of: table)))
         case .addForwardRule(let rule, let number):
@@ -108,7 +118,7 @@ package struct OperationRunner: Sendable {
             if case .container(let path) = place { .balance(balance, filters, path) } else { nil }
         case .addBridge, .addLeg, .addTunnel, .setNode, .setNeighbour, .addAddress, .raise,
             .addRoute, .setAnswerRoute, .join, .isolate, .reflect, .stopLearning, .finish,
-            .changeBalance:
+            .changeBalance, .addDefaultRoute:
             nil
         }
     }
@@ -132,6 +142,7 @@ package struct OperationRunner: Sendable {
             }
             return nil
         case .balance(let balance, let filters, let path): return filters.load(balance, in: path)
+        case .wireGuard(let name, let mtu, let path): return WireGuard.add(name, mtu: mtu, in: path)
         case .rows(let rows, let tunnel):
             do {
                 try NetlinkSocket(.routes).set(rows, of: tunnel)

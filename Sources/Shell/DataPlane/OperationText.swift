@@ -20,6 +20,7 @@ extension OverlayAction {
         case .raise(let interface): "link set dev \(interface) up"
         case .addRoute(let destination, let router):
             "route add \(destination?.description ?? "default") via \(router)"
+        case .addDefaultRoute(let interface): "route add default dev \(interface)"
         case .setAnswerRoute(let router, let interface):
             "route replace default via \(router) dev \(interface) onlink table \(Self.answers)"
         case .join(let port, let bridge): "link set dev \(port) master \(bridge)"
@@ -29,7 +30,7 @@ extension OverlayAction {
         case .finish(let name, let mark): "link set dev \(name) alias \"\(mark)\" up"
         case .addNamespace, .removeNamespace, .set, .addAnswerRule, .remove, .loadRules,
             .removeRules, .loadBalance, .changeBalance, .addForwardRule, .removeForwardRule,
-            .setFirewallZone,
+            .setFirewallZone, .addWireGuard, .setWireGuard, .removeEarlierAnswerRule,
             .setNode, .setNeighbour:
             nil
         }
@@ -43,9 +44,17 @@ extension AnswerRule {
     /// The words of the rule for `ip rule`.
     var text: String {
         switch self {
-        case .marked: "not fwmark 0/0xffffffff"
+        case .marked(let subnet): "fwmark \(subnet.mark.value)/\(subnet.mark.mask)"
         case .notFrom(let interface): "not iif \(interface)"
         }
+    }
+}
+
+extension CIDR {
+    /// The marks that are addresses of this subnet, with their bytes in the order of packets.
+    var mark: (value: UInt32, mask: UInt32) {
+        guard case .v4(let address) = network else { return (0, 0) }
+        return (address.value.bigEndian, (UInt32.max << UInt32(32 - prefixBits)).bigEndian)
     }
 }
 

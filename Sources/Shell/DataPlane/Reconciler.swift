@@ -204,8 +204,11 @@ struct Reconciler: Sendable {
             for operation in step.operations {
                 let former = view.rules[.ports]
                 view.apply(operation)
+                if operation.action == .removeRules(.ports) {
+                    moveDatagrams(to: nil, after: former)
+                }
                 guard case .loadRules(let rules) = operation.action else { continue }
-                if case .ports(let ports) = rules { forgetDatagrams(to: ports, after: former) }
+                if case .ports(let ports) = rules { moveDatagrams(to: ports, after: former) }
                 memory.listings = memory.listings.filter { $0.key.table != rules.table }
                 memory.listings[rules] = KernelReader(settings: settings).listing(of: rules.table)
             }
@@ -214,18 +217,27 @@ struct Reconciler: Sendable {
         return problems
     }
 
-    /// Lets clients reach a new port by UDP that have tried it before.
-    private func forgetDatagrams(to new: PublishedPorts, after former: ShownRules?) {
-        var known: [NodePort: PortTarget] = [:]
-        if case .loaded(.ports(let old)) = former { known = old.targets }
-        let ports = new.targets.keys.filter { $0.transport == .udp && known[$0] == nil }
-        if ports.isEmpty { return }
-        let numbers = Set(ports.map(\.number))
-        // Without this, the client's next attempt after half a minute of silence succeeds.
+    /// Lets UDP flows follow a port that is new, leads elsewhere or is closed.
+    ///
+    /// The kernel keeps a flow's target as long as its client sends.
+    private func moveDatagrams(to new: PublishedPorts?, after former: ShownRules?) {
+        var old: PublishedPorts?
+        if case .loaded(.ports(let known)) = former { old = known }
+        let (before, after) = (old?.targets ?? [:], new?.targets ?? [:])
+        let changed = Set(before.keys).union(after.keys)
+            .filter { $0.transport == .udp && before[$0] != after[$0] }
+        guard !changed.isEmpty, let containers = (new ?? old)?.containers else { return }
+        let numbers = Set(changed.map(\.number))
+        // After a restart of the daemon every port is new, and most flows are right.
+        let kept = Dictionary(
+            after.filter { before[$0.key] == nil }.map { ($0.key.number, [$0.value.address]) },
+            uniquingKeysWith: +
+        )
         _ = try? inNamespace(settings.nodeNamespace) {
-            try? NetlinkSocket().forgetConnections {
-                $0.transport == NodePort.Transport.udp.number && numbers.contains($0.port)
-                    && $0.destination == $0.backend
+            try? NetlinkSocket().forgetConnections { flow in
+                flow.transport == NodePort.Transport.udp.number && numbers.contains(flow.port)
+                    && (flow.destination == flow.backend || containers.contains(.v4(flow.backend)))
+                    && kept[flow.port]?.contains(flow.backend) != true
             }
         }
     }

@@ -153,6 +153,16 @@ package struct SwarmFolder: Sendable {
         try DurableFile.replace(path + "/gateway", with: Array("\(subnet)\n".utf8))
     }
 
+    /// The node's private and public WireGuard key; empty if none are stored.
+    package var wireGuardKeys: [String] {
+        let text = try? TextFile.read(path: path + "/wireguard", bytesMax: 256)
+        return text?.split(separator: "\n").map { String($0) } ?? []
+    }
+
+    package func write(wireGuardKeys keys: [String]) throws {
+        try DurableFile.replace(path + "/wireguard", with: keys.flatMap { "\($0)\n".utf8 })
+    }
+
     /// The containers outside of services that are on the swarm's networks.
     ///
     /// Throws: `Damaged` for a file that cannot be read.

@@ -38,7 +38,11 @@ package struct ContainerList: Sendable {
         pauses: [JSONValue],
         exposed: [String: [String]]
     ) -> JSONValue {
-        let byID = Dictionary(pauses.map { ($0["Id"]?.stringValue, $0) }) { first, _ in first }
+        let keys = pauses.flatMap { pause in
+            let names = pause["Names"].texts.map { String($0.dropFirst()) }
+            return (names + [pause["Id"]?.stringValue ?? ""]).map { ($0, pause) }
+        }
+        let byID = Dictionary(keys) { first, _ in first }
         let described = listed.filter { !LocalContainers.isPause($0) }.map { container in
             containers.describe(
                 listed: container,

@@ -95,7 +95,10 @@ extension DockerCall {
         let ours = networks.map { $0.json(request.version) }
         return .merge(
             EngineMerge(patience: Self.patience, commands: []) { engine, _ in
-                .json(.array(ours + (engine?.json?.arrayValue ?? [])))
+                let local = (engine?.json?.arrayValue ?? []).filter {
+                    $0["Labels"]?[ContainerLabel.swarmNetwork] == nil
+                }
+                return .json(.array(ours + local))
             }
         )
     }
@@ -137,7 +140,10 @@ extension DockerCall {
     private func createNetwork() throws(DockerFault) -> DockerAnswer {
         let fields = try request.object()
         let scope = try fields.text("Scope")
-        guard try fields.text("Driver") == "overlay" || scope == "swarm" else { return .engine }
+        guard try fields.text("Driver") == "overlay" || scope == "swarm",
+            // Each node has its own settings for a network of the swarm.
+            try !fields.flag("ConfigOnly") || scope == "swarm"
+        else { return .engine }
         switch node.membership {
         case .manager: try node.checkWriter()
         case .worker:
@@ -158,8 +164,9 @@ extension DockerCall {
             throw DockerFault(409, "network with name \(name) already exists")
         }
         try Unsupported.check(spec, Unsupported.network)
+        try review.checkOptions(spec)
         guard let id = NetworkID(seed.id) else { preconditionFailure("\(seed.id) is no id") }
-        let warning = SpecWarnings.network(fields).joined(separator: "\n")
+        let warning = (SpecWarnings.network(fields) + spec.ignoredOptions).joined(separator: "\n")
         let created: JSONValue = ["Id": .string("\(id)"), "Warning": .string(warning)]
         return .propose([.createNetwork(id, spec)]) {
             Self.reply($0, or: .json(created, status: 201))

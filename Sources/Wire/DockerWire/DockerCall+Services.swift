@@ -115,17 +115,12 @@ extension DockerCall {
             spec.networks[place].target = try networkID(spec.networks[place].target)
         }
         try review.checkHost(spec)
+        try review.checkAttachments(spec)
         return spec
     }
 
     private func networkID(_ target: String) throws(DockerFault) -> String {
-        if let network = try? findNetwork(target) {
-            let isHost = network.spec.driverName == "host"
-            if network.spec.isPredefined, !isHost {
-                throw Unsupported.fault("--network \(network.name) (networks)")
-            }
-            return "\(network.id)"
-        }
+        if let network = try? findNetwork(target) { return "\(network.id)" }
         if Self.localNetworks.contains(target) {
             throw DockerFault(
                 403,

@@ -18,8 +18,12 @@ extension LocalContainers {
         record(of: container) != nil || task(of: container).map { !assignment.isOnHost($0) } == true
     }
 
-    /// The id of a standalone container's pause container, which `describe` needs.
-    package func pause(of container: JSONValue) -> String? { record(of: container)?.pause }
+    /// The id or name of a container's pause container, if `describe` needs that one.
+    package func pause(of container: JSONValue) -> String? {
+        guard let task = task(of: container) else { return record(of: container)?.pause }
+        return assignment.engineNetworks(of: task).isEmpty
+            ? nil : Work.networkContainerName(of: task.id)
+    }
 
     /// An entry of `docker ps`; `exposed`: the ports of its image.
     func describe(listed container: JSONValue, pause: JSONValue?, exposed: [String]) -> JSONValue {
@@ -105,7 +109,8 @@ extension LocalContainers {
                     of: task.id
                 )
                 endpoint["DNSNames"] = Self.names([task.displayName, Self.short(id), hostname])
-                own.networks.append(JSONMember(name, endpoint))
+                let local = pause?["NetworkSettings"]?["Networks"]?[name]
+                own.networks.append(JSONMember(name, local ?? endpoint))
             }
         } else if let record = standalone[id] {
             own = description(

@@ -54,7 +54,8 @@ extension NodeDescription {
         var program = ObjectWriter()
         program.add(ifAny: "EngineVersion", engine?.version ?? "")
         var healthy = self
-        healthy.problem = nil
+        (healthy.problem, healthy.wireGuard, healthy.wireGuardProblem) = (nil, nil, nil)
+        healthy.engine?.labels[Self.levelLabel] = nil
         program.add(ifAny: "Labels", healthy.engine?.labels.jsonIfAny)
         program.add(
             ifAny: "Plugins",

@@ -35,9 +35,13 @@ package struct PortBinding: Hashable, Sendable {
             let (choices, _) = Self.ports(published == "" ? "0" : published)
         else { throw DockerFault(400, "invalid port specification: \"\(published):\(port)\"") }
         let text = binding["HostIp"]?.stringValue ?? ""
-        let address = IPv4Address(text)
+        // The IPv6 addresses that stand for these answer whenever they do.
+        let address = IPv4Address(["::": "0.0.0.0", "::1": "127.0.0.1"][text] ?? text)
         guard address != nil || text == "" else {
-            throw DockerFault(400, "cannot publish a port on \(text): use an IPv4 address")
+            throw DockerFault(
+                400,
+                "cannot publish a port on \(text): use an IPv4 address, or name the subnet in overlay.publish"
+            )
         }
         self.transport = transport
         self.choices = choices

@@ -104,16 +104,16 @@ extension SpecReview {
             + (ignored(in: spec) + container.ignored).filter(\.isAsked).map {
                 "\($0.name) has no effect: \($0.why)"
             }
-            + directories.map(SocketMounts.warning)
+            + directories.map(SocketMounts.warning) + ignoredOptions(in: spec)
         var seen: Set<String> = []
         return all.isEmpty ? .null : .strings(all.filter { seen.insert($0).inserted }.prefix(20))
     }
 
     private func ignored(in spec: ServiceSpec) -> [Ignored] {
         let aliases = spec.attachments.flatMap(\.aliases)
-        let isOnHost = spec.attachments.contains {
-            NetworkID($0.target).flatMap { state.network($0) }?.spec.driverName == "host"
-        }
+        let networks = spec.attachments.compactMap { network(of: $0)?.spec }
+        let isOnHost = networks.contains { $0.driverName == "host" }
+        let isClosed = !networks.isEmpty && networks.allSatisfy(\.isInternal)
         let preferences = (spec.task.placement?.spreadOver ?? []).map { $0.lowercased() }
         let sysctls = spec.task.container?.sysctls ?? Labels()
         let socket = [spec.annotations.labels, spec.task.container?.labels]
@@ -127,6 +127,10 @@ extension SpecReview {
                 "aliases",
                 !isOnHost && aliases.contains { (try? DomainName($0)) == nil || $0.contains(" ") },
                 "one of them is no DNS name"
+            ),
+            (
+                "ports: mode host", isClosed && spec.ports.contains { $0.mode == .host },
+                "all networks of the service are internal"
             ),
             ("ports: name", spec.ports.contains { $0.name != "" }, "it is only stored"),
             (

@@ -29,21 +29,18 @@ enum Unsupported {
         Item("--mount type=cluster (volumes: type)") { spec in
             spec.container.mounts.contains { $0.kind == .cluster }
         },
-        Item("--network driver-opt (networks: driver_opts)") { spec in
-            spec.attachments.contains { !$0.options.isEmpty }
-        },
     ]
 
     static let network: [Item<NetworkSpec>] = [
         Item("--ipv6 (enable_ipv6)") { $0.hasIPv6 },
-        Item("--config-from") { $0.configFrom != nil },
-        Item("--scope swarm for other drivers than overlay (driver)") {
-            $0.driverName != "overlay"
+        Item("--config-from for an overlay network") {
+            $0.configFrom != nil && $0.driverName == "overlay"
         },
         Item("--ipam-driver (ipam: driver)") { ![nil, "default"].contains($0.ipam?.driver?.name) },
         Item("--ipam-opt (ipam: options)") { !($0.ipam?.driver?.options.isEmpty ?? true) },
-        // Traffic that is said to be encrypted must be.
-        Item("--opt (driver_opts)") { !($0.driver?.options.isEmpty ?? true) },
+        Item("--opt \(Network.numbersOption) (driver_opts)") {
+            $0.driver?.options[Network.numbersOption] != nil
+        },
     ]
 
     static let cluster: [Item<ClusterSpec>] = [

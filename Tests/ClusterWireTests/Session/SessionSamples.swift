@@ -16,6 +16,7 @@ enum SessionSamples {
         join.availability = .drain
         var hello = Hello()
         hello.address = "10.0.0.2"
+        hello.level = .current
         hello.description = Full.description("alpha")
         var status = Full.taskStatus(.running, at: time)
         status.appliedBy = NodeID("node1")
@@ -29,7 +30,7 @@ enum SessionSamples {
             .endLog("the container is gone"),
             .enlist(ManagerStatus(raftID: RaftID(0), address: "10.0.0.2:2377")),
             .consensus(ManagerStatus(raftID: RaftID(.max), address: "10.0.0.2:2377")),
-            .wantLog(LogID(high: 1, low: 2), task, query()),
+            .wantLog(LogID(high: 1, low: 2), task, query()), .drain(task), .confirm(task),
         ]
     }
 
@@ -49,6 +50,7 @@ enum SessionSamples {
         welcome.addressPools = [CIDR("10.0.0.0/8"), CIDR("192.168.0.0/16")].compactMap { $0 }
         welcome.root = Array("root".utf8)
         welcome.wantsRenewal = true
+        welcome.level = .current
         let task = try #require(TaskID("task1"))
         return [
             .root(Array("root".utf8)), .joined(grant), .renewed(Array("certificate".utf8)),
@@ -58,7 +60,8 @@ enum SessionSamples {
             .sendLog(LogID(high: 1, low: 2), task, query(), to: "10.0.0.2:2377"),
             .refused(SessionRefusal(.elsewhere, "another leads", leader: "10.0.0.2:2377")),
             .enlisted(RaftID(.max), ClusterIdentity(high: .max, low: 1, epoch: .max)),
-            .renewCertificate,
+            .renewCertificate, .drained(task, isConfirmed: true),
+            .leaving(LeavingTask(task: task, attachments: try change().tasks[0].attachments)),
         ]
     }
 
@@ -146,6 +149,7 @@ enum SessionSamples {
         service.virtualIPs = [virtual]
         (names.isComplete, names.services) = (true, [service])
         change.names = [names]
+        change.peers = [EncryptionPeer(address: "10.0.0.2", key: "key")]
         let mesh = try #require(InterfaceAddress("10.0.1.8/24"))
         change.mesh = TaskAttachment(network: network, addresses: [mesh])
         change.files = try files()

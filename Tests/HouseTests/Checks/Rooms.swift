@@ -63,6 +63,7 @@ enum Rooms {
     /// Additional modules for single targets.
     static let outsideOfTarget: [String: Set<String>] = [
         "ClusterWire": ["SwiftProtobuf"],
+        "DataPlane": ["NIOCore", "NIOPosix"],
         "DockerWire": ["FoundationEssentials"],
         "HTTPAPI": ["NIOCore", "NIOHTTP1", "NIOPosix"],
         "HTTPClient": ["NIOCore", "NIOEmbedded", "NIOHTTP1", "NIOPosix"],

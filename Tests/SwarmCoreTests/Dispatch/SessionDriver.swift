@@ -72,6 +72,8 @@ struct SessionDriver: ~Copyable {
         case .renewed(let certificate): "renewed \(certificate)"
         case .removed(let reason): "removed \(reason)"
         case .sendLog: "sendLog"
+        case .leaving: "leaving"
+        case .drained(_, let isConfirmed): "drained \(isConfirmed)"
         case .trouble(let reason): "trouble \(reason ?? "is over")"
         }
     }

@@ -138,6 +138,25 @@ struct WorkTests {
         }
     }
 
+    @Test(
+        "a task is stopped once its drain is confirmed, after a second with older nodes, or at the timeout",
+        arguments: [(true, 400), (false, 1_000), (nil, 5_000)] as [(Bool?, UInt64)]
+    )
+    func confirmed(isConfirmed: Bool?, milliseconds: UInt64) {
+        var world = WorkWorld(seed: 4, faults: .none, confirmsDrains: true)
+        let task = SwarmTask.fake(1)
+        world.add(task)
+        world.run(milliseconds: 10_000)
+        world.want(task.id, .shutdown)
+        world.run(milliseconds: 300)
+        if let isConfirmed { world.feed(.drained(task.id, isConfirmed: isConfirmed)) }
+        world.run(milliseconds: milliseconds - 310)
+        #expect(world.containers.values.contains { $0.role == .task && $0.isRunning })
+        world.run(milliseconds: 400)
+        #expect(!world.containers.values.contains { $0.role == .task && $0.isRunning })
+        #expect(world.broken == [])
+    }
+
     @Test("a node that leaves its swarm takes no tasks any more")
     func leaving() {
         var world = WorkWorld(seed: 4, faults: .none)
@@ -289,7 +308,7 @@ extension Work {
             switch output {
             case .begin(let id, let step, _): steps.append(Begun(id: id, step: step))
             case .report(let number, _): handle(.reported(number), at: .zero)
-            case .list, .cancel, .attach, .standalone: break
+            case .list, .cancel, .attach, .standalone, .drain: break
             }
         }
         return steps

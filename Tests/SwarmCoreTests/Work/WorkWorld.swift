@@ -65,11 +65,12 @@ struct WorkWorld: ~Copyable {
     private var daemon = Daemon()
     private var count = 0
 
-    init(seed: UInt64, faults: Faults) {
+    init(seed: UInt64, faults: Faults, confirmsDrains: Bool = false) {
         generator = SeededGenerator(seed: seed)
         self.faults = faults
         var rules = Work.Rules()
         rules.pullMilliseconds = 60_000
+        rules.confirmsDrains = confirmsDrains
         // The end of a task waits for its interfaces as long as it takes.
         rules.endMilliseconds = 10_000_000
         self.rules = rules
@@ -227,6 +228,7 @@ struct WorkWorld: ~Copyable {
                 post(.ends(id, step, task), after: UInt64(generator.below(40)))
             case .cancel(let id): cancel(id)
             case .report(let number, let reports): receive(number, reports)
+            case .drain: check(rules.confirmsDrains, "nobody confirms a drain")
             case .attach, .standalone: check(false, "there is no standalone container")
             }
         }

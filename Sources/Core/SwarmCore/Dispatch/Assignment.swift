@@ -11,6 +11,8 @@ package struct Assignment: Sendable {
     package private(set) var names: SortedMap<NetworkID, NetworkNames> = SortedMap()
     /// The node's own address on the ingress network; nil until there is one.
     package private(set) var mesh: TaskAttachment?
+    /// The WireGuard keys of all nodes by their addresses, while a network is encrypted.
+    package private(set) var keys: SortedMap<String, String> = SortedMap()
     /// What the node's next containers need of secrets and configs.
     package private(set) var files = TaskFiles()
 
@@ -29,6 +31,12 @@ package struct Assignment: Sendable {
     ) {
         services = publishers
         mesh = state.meshAddress(of: node)
+        // A node of an earlier version would ignore the option, and send clear text.
+        if let mesh, state.network(mesh.network)?.spec.isEncrypted == true,
+            state.find(node)?.value.description?.wireGuard == nil
+        {
+            self.mesh = nil
+        }
         if let mesh { networks[mesh.network] = state.network(mesh.network) }
         for task in state.tasks(on: node) where task.observed >= .assigned {
             tasks[task.id] = task
@@ -70,6 +78,7 @@ package struct Assignment: Sendable {
             known.apply(new)
             names[new.network] = known
         }
+        for peer in change.peers { keys[peer.address] = peer.key == "" ? nil : peer.key }
         if let mesh = change.mesh { self.mesh = mesh.addresses.isEmpty ? nil : mesh }
         var usedNetworks: SortedSet<NetworkID> = SortedSet()
         if let mesh { usedNetworks.insert(mesh.network) }
@@ -104,6 +113,8 @@ package struct AssignmentChange: Hashable, Sendable {
     package var services: [ServiceAddresses] = []
     /// Services on the node's networks that it does not know, or whose names have changed.
     package var names: [NetworkNames] = []
+    /// Nodes whose WireGuard keys the node does not know, or that were removed.
+    package var peers: [EncryptionPeer] = []
     /// The node's place on the ingress network, if it has changed; without an address if there is
     /// none any more.
     package var mesh: TaskAttachment?
@@ -133,7 +144,7 @@ package struct AssignmentChange: Hashable, Sendable {
 
     var isEmpty: Bool {
         tasks.isEmpty && removed.isEmpty && networks.isEmpty && services.isEmpty && mesh == nil
-            && names.isEmpty
+            && names.isEmpty && peers.isEmpty
     }
 }
 

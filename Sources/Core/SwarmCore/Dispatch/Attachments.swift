@@ -33,6 +33,13 @@ package struct AttachmentPlan: Sendable {
                 ?? state.network(named: request.network)
             var config = NetworkAttachmentConfig(target: network?.id.description ?? request.network)
             if request.address != "" { config.addresses = [request.address] }
+            if let network, network.spec.isOfEngine {
+                let reason =
+                    "network \(network.name) is only for services; create a local network with "
+                    + "the same driver"
+                refused.append(.refused(request.task, request.container, node, reason))
+                continue
+            }
             do throws(Rejection) {
                 try state.checkAttachment(request.task, to: node, config)
                 commands.append(.attach(request.task, node, config, container: request.container))

@@ -26,6 +26,13 @@ extension Dispatch {
                 "this node's version is too old for the swarm; update it to the managers' version"
             return refuse(id, .invalid, reason)
         }
+        // As a leader it would send the tasks of an encrypted network to any node.
+        if state.find(peer.node)?.value.level ?? .first < .networks,
+            state.allNetworks.contains(where: \.spec.isEncrypted)
+        {
+            let reason = "the swarm has an encrypted network; upgrade Waggle on this node"
+            return refuse(id, .later, reason)
+        }
         let place = RaftID(max(1, idGenerator.number()))
         let status = ManagerStatus(raftID: place, address: "\(endpoint)", rules: offer.rules)
         queue.add(

@@ -30,6 +30,7 @@ extension Dispatch {
         case (.endLog(let reason), .log(let log)):
             endLog(log, reason, isFromNode: true)
             close(id, "")
+        case (.drain(let task), .session): drain(task, of: peer.node, on: id, at: now)
         case (_, .session):
             use(id, as: .session, until: sessionLimit(at: now))
             receive(message, from: peer.node, on: id)
@@ -47,6 +48,7 @@ extension Dispatch {
         case .attach(let wanted): attach(wanted, of: node, on: id)
         case .report(let number, let reports): take(reports, number, from: node, on: id)
         case .wantLog(let log, let task, let query): passOn(log, task, query, to: node, on: id)
+        case .confirm(let task): confirmDrain(of: task, by: node)
         case .leave:
             put(.left(node))
             close(id, "it left the swarm")

@@ -117,11 +117,13 @@ extension Dispatch {
         var changedServices: Set<ServiceID> = []
         /// Services whose names or virtual IPs may have changed since.
         var renamedServices: Set<ServiceID> = []
+        /// Whether the nodes' WireGuard keys may have changed since.
+        var hasKeys = false
         /// No change is sent before.
         var due = Moment.zero
 
         var isEmpty: Bool {
-            changedNodes.isEmpty && changedServices.isEmpty && renamedServices.isEmpty
+            changedNodes.isEmpty && changedServices.isEmpty && renamedServices.isEmpty && !hasKeys
         }
     }
 
@@ -149,6 +151,9 @@ extension Dispatch {
         var isRenewalWanted = false
         /// What the node wants on attachable networks.
         var attachments: [AttachmentRequest] = []
+        var level = NodeLevel.first
+        /// The node's tasks that wait for other nodes before they stop.
+        var drains: [TaskID: Drain] = [:]
         /// The connection is closed then.
         var limit: Moment
     }

@@ -98,6 +98,7 @@ package struct Dispatch: ~Copyable, Engine {
         if root != round.root { round = RenewalRound(root: root, waiting: sessions.keys.sorted()) }
         guard let changes else {
             renewWelcome()
+            news.hasKeys = true
             news.changedServices.formUnion(
                 news.sent.publishers.map(\.key) + new.publishers.map(\.key)
             )
@@ -120,8 +121,12 @@ package struct Dispatch: ~Copyable, Engine {
                 compareRole(of: new.id)
             }
             if step.new?.value.manager != step.old?.value.manager { renewWelcome() }
-            if let new = step.new?.value, new.attachments != step.old?.value.attachments,
-                sessions[new.id] != nil
+            let keys = [step.old, step.new].map { $0?.value.description?.wireGuard }
+            let isKeyNew = keys[0]?.key != keys[1]?.key || keys[0]?.address != keys[1]?.address
+            let isStateNew = step.new?.value.status.state != step.old?.value.status.state
+            if isKeyNew || isStateNew && keys[1] != nil { news.hasKeys = true }
+            if let new = step.new?.value, sessions[new.id] != nil,
+                isKeyNew || new.attachments != step.old?.value.attachments
             {
                 news.changedNodes.insert(new.id)
             }
@@ -139,6 +144,7 @@ package struct Dispatch: ~Copyable, Engine {
             }
             news.changedNodes.insert(node)
         case .network(let step):
+            if (step.new ?? step.old)?.value.spec.isEncrypted == true { news.hasKeys = true }
             guard let old = step.old, step.new != nil else { return }
             for task in state.tasks(on: old.value.id) {
                 if let node = task.node, sessions[node] != nil { news.changedNodes.insert(node) }
@@ -177,7 +183,8 @@ package struct Dispatch: ~Copyable, Engine {
         let ports = state.republished(since: news.sent, among: news.changedServices)
         var names = NameNews(from: news.sent, to: state, renamed: news.renamedServices)
         let nodes = news.changedNodes.union(names.byNode.keys)
-        for node in ports.isEmpty ? nodes.sorted() : sessions.keys.sorted() {
+        let peers = news.hasKeys ? state.encryptionPeers(after: news.sent.encryptionKeys) : []
+        for node in ports.isEmpty && peers.isEmpty ? nodes.sorted() : sessions.keys.sorted() {
             guard let link = sessions[node] else { continue }
             var change = AssignmentChange()
             if news.changedNodes.contains(node) {
@@ -189,6 +196,7 @@ package struct Dispatch: ~Copyable, Engine {
                 change.files = TaskFiles(of: change.tasks, in: state)
             }
             change.services += ports
+            change.peers = peers
             change.names += names.byNode[node] ?? []
             if !change.isEmpty { put(.send(link, .assign(change))) }
         }
@@ -337,6 +345,7 @@ package struct Dispatch: ~Copyable, Engine {
         // All nodes with a session know the same state.
         sendChanges(at: now)
         sessions[node] = id
+        links[id]?.level = hello.level
         use(id, as: .session, until: sessionLimit(at: now))
         let isAddress = IPAddress(hello.address) != nil
         let address = isAddress ? hello.address : links[id]?.address ?? ""
@@ -347,6 +356,7 @@ package struct Dispatch: ~Copyable, Engine {
         var names = NameNews(from: state, to: state, renamed: [])
         var all = AssignmentChange(from: Assignment(), to: assignment)
         all.names = names.names(for: assignment, after: Assignment())
+        all.peers = state.encryptionPeers(after: [:])
         all.isComplete = true
         all.files = TaskFiles(of: all.tasks, in: state)
         put(.send(id, .assign(all)))

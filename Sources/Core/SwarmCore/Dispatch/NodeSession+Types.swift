@@ -24,6 +24,10 @@ extension NodeSession {
         case requested([UInt8])
         /// Ask the leader for the log of a task, which another manager than the leader wants.
         case wantLog(LogID, TaskID, LogQuery)
+        /// A task waits for `drained` before it stops.
+        case drain(TaskID)
+        /// This node sends no new connections to a task that is `leaving`.
+        case confirm(TaskID)
         /// Try this manager next, unless there is a session.
         case prefer(String)
         /// The node leaves the swarm.
@@ -51,6 +55,10 @@ extension NodeSession {
         case removed(String)
         /// Send the log of a task on a connection of its own.
         case sendLog(LogID, TaskID, LogQuery, to: String)
+        /// Pass in `confirm` once this node sends no new connections to the task.
+        case leaving(LeavingTask)
+        /// No node is left to wait for; `isConfirmed` is false if some could not be asked.
+        case drained(TaskID, isConfirmed: Bool)
         /// Why there is no session, for the operator; nil once there is one.
         case trouble(String?)
     }

@@ -28,6 +28,9 @@ package struct NodeSession: ~Copyable, Engine {
         var told: NodeDescription?
         /// Nil until they are known.
         var attachments: [AttachmentRequest]?
+        /// The tasks that wait for `drained`, and since when.
+        var drains: [(task: TaskID, since: Moment)] = []
+        var leaderLevel = NodeLevel.first
     }
 
     private var phase = Phase.away
@@ -110,6 +113,12 @@ package struct NodeSession: ~Copyable, Engine {
         case .wantLog(let id, let task, let query):
             logs.append(.wantLog(id, task, query))
             askForLogs()
+        case .drain(let task):
+            forgetDrains(at: now)
+            facts.drains.append((task, now))
+            if case .open = phase { askForDrain(of: task) }
+        case .confirm(let task):
+            if case .open = phase, facts.leaderLevel >= .networks { put(.send(.confirm(task))) }
         case .prefer(let manager):
             if phase == .open { return }
             if phase != .away { put(.close) }
@@ -184,6 +193,7 @@ package struct NodeSession: ~Copyable, Engine {
         if renewal.expiry <= now { return renew(at: now) }
         var hello = Hello()
         hello.address = facts.address
+        hello.level = .current
         hello.description = facts.description
         facts.told = facts.description
         put(.send(.hello(hello)))
@@ -257,6 +267,10 @@ package struct NodeSession: ~Copyable, Engine {
         case .renewCertificate:
             renewal.isForRole = true
             renew(at: now)
+        case .leaving(let task): put(.leaving(task))
+        case .drained(let task, let isConfirmed):
+            facts.drains.removeAll { $0.task == task }
+            put(.drained(task, isConfirmed: isConfirmed))
         case .root, .joined, .enlisted: break
         }
     }
@@ -268,12 +282,28 @@ package struct NodeSession: ~Copyable, Engine {
         search.welcome(welcome.managers.map(\.address))
         guard case .greeting = phase else { return }
         phase = .open
+        facts.leaderLevel = welcome.level
         prove(began)
         explain(nil)
         describe()
         askForLogs()
         if let attachments = facts.attachments { put(.send(.attach(attachments))) }
         if let (number, reports) = report { put(.send(.report(number, reports))) }
+        forgetDrains(at: now)
+        for (task, _) in facts.drains { askForDrain(of: task) }
+    }
+
+    private mutating func askForDrain(of task: TaskID) {
+        put(
+            facts.leaderLevel >= .networks
+                ? .send(.drain(task)) : .drained(task, isConfirmed: false)
+        )
+    }
+
+    private mutating func forgetDrains(at now: Moment) {
+        facts.drains.removeAll {
+            $0.since.advanced(milliseconds: Work.Rules.confirmationMilliseconds) <= now
+        }
     }
 
     private mutating func prove(_ asked: Moment) {

@@ -6,6 +6,7 @@ package import Raft
 //     join:     askRoot -> root, then join -> joined            without a certificate
 //     session:  hello -> welcome, assign..., report -> reported, beat -> beat
 //               attach -> assign, with the container's task or its refusal
+//     drain:    drain -> drained, after leaving -> confirm on the sessions of other nodes
 //     renewal:  renew -> renewed
 //     logs:     sendLog on the session; the node answers on a connection of its own:
 //               openLog, logFrame..., endLog
@@ -44,6 +45,10 @@ package enum NodeMessage: Hashable, Sendable {
     case consensus(ManagerStatus)
     /// A manager that does not lead wants the log of a task, which the leader asks its node for.
     case wantLog(LogID, TaskID, LogQuery)
+    /// The node has withdrawn one of its tasks, and waits for `drained` to stop it.
+    case drain(TaskID)
+    /// The node sends no new connections to a task that is `leaving`.
+    case confirm(TaskID)
 }
 
 /// What a manager sends to a node.
@@ -67,6 +72,10 @@ package enum DispatchMessage: Hashable, Sendable {
     case enlisted(RaftID, ClusterIdentity)
     /// The node's role has changed, so the node should renew its certificate.
     case renewCertificate
+    /// Asks for `confirm`.
+    case leaving(LeavingTask)
+    /// No node is left to wait for; `isConfirmed` is false if some could not be asked.
+    case drained(TaskID, isConfirmed: Bool)
 }
 
 package struct JoinRequest: Hashable, Sendable {
@@ -98,6 +107,7 @@ package struct Hello: Hashable, Sendable {
     package var address = ""
     /// Nil while the node does not know its resources yet; managers keep what they know.
     package var description: NodeDescription?
+    package var level = NodeLevel.first
 
     package init() {}
 }
@@ -130,6 +140,8 @@ package struct Welcome: Hashable, Sendable {
     ///
     /// It is a field because older builds skip one, and end the session at an unknown message.
     package var wantsRenewal = false
+    /// The leader's.
+    package var level = NodeLevel.first
 
     package init() {}
 }

@@ -6,6 +6,7 @@ extension Welcome {
         managers = state.managers.compactMap { node in
             node.manager.map { Manager(node: node.id, address: $0.address) }
         }
+        level = .current
         period = NodeWatch.period(state)
         guard let cluster = state.cluster?.value else { return }
         keys = cluster.keys

@@ -7,6 +7,7 @@ enum PlacementFilter: UInt8, Sendable, CaseIterable {
     case platform
     case ports
     case replicas
+    case features
 
     /// Describes how many nodes failed the filter.
     func refusal(of count: Int) -> String {
@@ -19,6 +20,7 @@ enum PlacementFilter: UInt8, Sendable, CaseIterable {
         case .platform: return "unsupported platform on \(nodes)"
         case .ports: return "host-mode port already in use on \(nodes)"
         case .replicas: return "max replicas per node reached on \(nodes)"
+        case .features: return "encryption or a newer Waggle is missing on \(nodes)"
         }
     }
 }
@@ -39,6 +41,7 @@ struct NodeFilter: Sendable {
     /// Returns the first failed filter of those that do not depend on the node's tasks.
     func fixedRefusal(of node: Node) -> PlacementFilter? {
         if !node.takesTasks { return .ready }
+        if missingFeature(on: node) != nil { return .features }
         if !needs.plugins.isEmpty, !missingPlugins(on: node).isEmpty { return .plugins }
         if !constraints.allSatisfy({ $0.holds(for: node) }) { return .constraints }
         return fitsPlatform(node) ? nil : .platform
@@ -69,6 +72,13 @@ struct NodeFilter: Sendable {
 
     func refusal(of nodes: NodeTable, at place: Int) -> PlacementFilter? {
         refusal(of: nodes, at: place, fixed: fixedRefusal(of: nodes.loads[place].node.value))
+    }
+
+    private func missingFeature(on node: Node) -> String? {
+        if needs.level == .first { return nil }
+        if node.level < needs.level { return "its Waggle is too old for this service; upgrade it" }
+        guard needs.isEncrypted, node.description?.wireGuard == nil else { return nil }
+        return "it cannot encrypt: \(node.description?.wireGuardProblem ?? "it has no key yet")"
     }
 
     /// An engine that does not report its plugins may have them, as may one that reports no log
@@ -107,6 +117,7 @@ struct NodeFilter: Sendable {
         } else if let problem = node.description?.problem {
             lacks.append("it cannot run tasks: \(problem)")
         }
+        if let feature = missingFeature(on: node) { lacks.append(feature) }
         lacks += missingResources(of: load)
         lacks += missingPlugins(on: node).map { "no \($0.kind) plugin \($0.name)" }
         for (place, constraint) in constraints.enumerated() where !constraint.holds(for: node) {
@@ -132,6 +143,7 @@ struct NodeFilter: Sendable {
         if !node.takesTasks { distance += 1 << 50 }
         if !needs.plugins.isEmpty { distance += UInt64(missingPlugins(on: node).count) << 40 }
         for constraint in constraints where !constraint.holds(for: node) { distance += 1 << 40 }
+        if missingFeature(on: node) != nil { distance += 1 << 40 }
         if !fitsPlatform(node) { distance += 1 << 45 }
         for port in needs.ports where load.ports.contains(port) { distance += 1 << 30 }
         let figures = load.figures

@@ -13,6 +13,8 @@ struct PlacementNeeds: Hashable, Sendable {
     var memoryBytes: Int64 = 0
     var generic: [Generic] = []
     var plugins: [NodeDescription.Plugin] = []
+    var level = NodeLevel.first
+    var isEncrypted = false
     var constraints: [String] = []
     var platforms: [Platform] = []
     var ports: [HostPort] = []
@@ -39,6 +41,10 @@ struct PlacementNeeds: Hashable, Sendable {
         }
         if !template.value.endpoint.ports.isEmpty { ports = template.value.endpoint.hostPorts }
         plugins = Self.plugins(template, in: state)
+        if template.value.networks.isEmpty, template.value.endpoint.ports.isEmpty { return }
+        let networks = state.wantedNetworks(of: template).compactMap { state.networks[$0]?.value }
+        isEncrypted = networks.contains(where: \.spec.isEncrypted)
+        level = (networks.map(\.spec.level) + template.value.networks.map(\.level)).max() ?? .first
     }
 
     /// Plugins for volumes, logs and the task's networks.
@@ -57,7 +63,8 @@ struct PlacementNeeds: Hashable, Sendable {
         }
         if !template.value.networks.isEmpty || !template.value.endpoint.ports.isEmpty {
             for id in state.wantedNetworks(of: template) {
-                if let network = state.networks[id] {
+                // With `--config-from`, only the node knows the driver.
+                if let network = state.networks[id], network.value.spec.configFrom == nil {
                     names.append(("Network", network.value.spec.driverName))
                 }
             }

@@ -45,11 +45,11 @@ extension Scheduler {
 }
 
 extension ClusterState {
-    /// Whether tasks open their host ports themselves, on the machine's own network.
+    /// Whether tasks or their engine open their host ports, as on the machine's own network.
     ///
     /// No node can hand these over, so the old task has to stop first.
     func bindsPorts(_ template: Shared<TaskTemplate>) -> Bool {
         !template.value.endpoint.hostPorts.isEmpty
-            && template.value.networkIDs.contains { networks[$0]?.value.spec.driverName == "host" }
+            && template.value.networkIDs.contains { networks[$0]?.value.spec.isOverlay == false }
     }
 }

@@ -14,4 +14,6 @@ package enum ContainerLabel {
     package static let socket = "waggle.socket"
     /// The sources that the user wrote for mounts of the socket, by target, in JSON.
     package static let socketSources = "waggle.socket.sources"
+    /// On a network that a node has created in its engine: the id of the swarm's network.
+    package static let swarmNetwork = "waggle.swarm-network"
 }

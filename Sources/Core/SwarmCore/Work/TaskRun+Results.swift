@@ -42,6 +42,7 @@ extension TaskRun {
         attempts = Attempts()
         if running.step == .drain, container.sight?.isRunning == true {
             attempts.notBefore = now.advanced(milliseconds: rules.drainMilliseconds)
+            attempts.drainedAt = now
         }
     }
 

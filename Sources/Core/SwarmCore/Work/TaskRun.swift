@@ -54,6 +54,8 @@ struct TaskRun {
         var failedLooks = 0
         /// No step begins before.
         var notBefore = Moment.zero
+        /// When the running task was withdrawn from other nodes.
+        var drainedAt: Moment?
     }
 
     struct Reporting {

@@ -21,6 +21,8 @@ extension Work {
         case appeared(ListedContainer)
         /// Other nodes send no new connections to this one's tasks, until false.
         case isolated(Bool)
+        /// The answer to `drain`; `isConfirmed` is false if some nodes could not be asked.
+        case drained(TaskID, isConfirmed: Bool)
         /// A problem of a running task, which stays as it is; empty if there is none any more.
         case noted(TaskID, problem: String)
         /// Managers have applied or refused each status of the report.
@@ -46,6 +48,8 @@ extension Work {
         case report(UInt64, [TaskReport])
         /// Ask the managers for exactly these addresses of standalone containers.
         case attach([AttachmentRequest])
+        /// Ask whether all nodes have stopped sending new connections to the task.
+        case drain(TaskID)
         /// Tell the user who waits for a standalone container.
         case standalone(TaskID, StandaloneReport)
     }

@@ -134,6 +134,7 @@ package struct Work: ~Copyable, Engine {
         case .isolated(let isIsolated):
             let end = now.advanced(milliseconds: rules.drainMilliseconds)
             idleUntil = isIsolated ? .distantFuture : end
+        case .drained(let id, let isConfirmed): endDrain(of: id, isConfirmed: isConfirmed, at: now)
         case .noted(let id, let problem): note(problem, at: id, now)
         case .reported(let number):
             reports.settle(number, isApplied: true, &runs, at: now, rules)
@@ -383,7 +384,7 @@ package struct Work: ~Copyable, Engine {
         if case .failed(let failure) = end, failure.kind == .waiting {
             explain(id.task, failure.message, at: now)
         }
-        if running.step == .drain, now < idleUntil { runs[id.task]?.attempts.notBefore = now }
+        if running.step == .drain { beginDrain(of: id.task, at: now) }
         release(running)
         changed.append(id.task)
         guard let pull = running.pull else { return }
@@ -391,6 +392,27 @@ package struct Work: ~Copyable, Engine {
             runs[other]?.share(running, end, at: now, rules)
             changed.append(other)
         }
+    }
+
+    /// Decides how long a task that was withdrawn waits before it is stopped.
+    private mutating func beginDrain(of id: TaskID, at now: Moment) {
+        if now < idleUntil {
+            runs[id]?.attempts.notBefore = now
+        } else if rules.confirmsDrains, !isLeaving, runs[id]?.attempts.drainedAt != nil {
+            let limit = now.advanced(milliseconds: Rules.confirmationMilliseconds)
+            runs[id]?.attempts.notBefore = limit
+            outputs.append(.drain(id))
+        }
+    }
+
+    private mutating func endDrain(of id: TaskID, isConfirmed: Bool, at now: Moment) {
+        guard let since = runs[id]?.attempts.drainedAt.take() else { return }
+        // No node can confirm that a client has used the address that it has just resolved.
+        let isBalanced = runs[id]?.task?.template.value.endpoint.mode != .dnsrr
+        let wait = isConfirmed && isBalanced ? 0 : rules.drainMilliseconds
+        let settled = now.advanced(milliseconds: rules.settleMilliseconds)
+        runs[id]?.attempts.notBefore = max(since.advanced(milliseconds: wait), settled)
+        changed.append(id)
     }
 
     private mutating func cancel(_ id: TaskID) {

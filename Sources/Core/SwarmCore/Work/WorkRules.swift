@@ -12,9 +12,13 @@ extension Work {
         /// The pause after a step's first failure; it doubles with each further one.
         package var retryMilliseconds: UInt64 = 250
         package var retryMillisecondsMax: UInt64 = 30_000
-        /// Time for all nodes to send new connections elsewhere, before a task is stopped.
-        ///
-        /// They need some milliseconds, and with busy processors several hundred.
+        /// How long a task waits for other nodes to confirm that they avoid it, before it is stopped.
+        package static let confirmationMilliseconds: UInt64 = 5_000
+        /// Whether the driver gets these confirmations.
+        package var confirmsDrains = false
+        /// The wait after them, in which the task accepts the connections that were on their way.
+        package var settleMilliseconds: UInt64 = 100
+        /// The wait without them: for older nodes, and for clients that have just resolved a task.
         package var drainMilliseconds: UInt64 = 1_000
         /// Time after which a task's end is reported although its interfaces are not removed yet.
         package var endMilliseconds: UInt64 = 10_000

@@ -133,6 +133,7 @@ final class ContainerRoutes: Sendable {
         var pauses: [JSONValue] = []
         if listed.contains(where: { containers.pause(of: $0) != nil }) {
             pauses = await proxy.containers(labelled: ContainerLabel.standalone)
+            pauses += await proxy.containers(labelled: ContainerLabel.network)
         }
         var ports: [String: [String]] = [:]
         for image in Set(listed.filter(containers.knows).compactMap { $0["ImageID"]?.stringValue })

@@ -30,6 +30,18 @@ extension MetricsText {
                 "Times that rules were restored after another program removed or changed them.",
                 [Sample([], swarm.firewallRestorations)]
             )
+            writer.family(
+                "waggle_relay_flows",
+                .gauge,
+                "TCP connections and UDP flows of IPv6 clients of published ports.",
+                [Sample([], swarm.relay.open)]
+            )
+            writer.family(
+                "waggle_relay_refused_total",
+                .counter,
+                "Connections and datagrams of IPv6 clients that were refused at the limit.",
+                [Sample([], swarm.relay.refused)]
+            )
         }
         if let manager = swarm.manager { write(manager) }
     }

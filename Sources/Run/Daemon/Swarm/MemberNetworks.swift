@@ -16,6 +16,7 @@ final class MemberNetworks: NodeNetworks {
     private static let engineTimeout = Duration.seconds(60)
 
     let tasks: TaskConnections
+    private let encryption: NodeEncryption
     private let node: RunningNode
     private let around: SwarmHost.Surroundings
     private let backends = Watched<Backends?>(nil)
@@ -26,6 +27,7 @@ final class MemberNetworks: NodeNetworks {
         self.node = node
         self.around = around
         tasks = TaskConnections(node, around)
+        encryption = NodeEncryption(around.folder, tasks.plane)
     }
 
     var plane: DataPlane { tasks.plane }
@@ -34,12 +36,17 @@ final class MemberNetworks: NodeNetworks {
     var standalone: StandaloneContainers { tasks.standalone }
     private var logger: Logger { around.logger }
 
+    func describe(_ description: inout NodeDescription) {
+        encryption.describe(&description, at: node.member?.tunnel)
+    }
+
     func release() async { await standalone.leaveSwarm() }
 
     // MARK: News
 
     func run() async {
         if node.member == nil { return }
+        defer { tasks.relay.close() }
         let post: @Sendable (NetworkUpkeep.Input) -> Void = { [node] in node.post(.network($0)) }
         await withDiscardingTaskGroup { [self] group in
             for await state in tasks.readiness.values() where state.isReady { break }
@@ -85,9 +92,15 @@ final class MemberNetworks: NodeNetworks {
         case .leaveGossip: await around.gossip.leave()
         case .prepare: try await prepare()
         case .update(let plan): return try await update(plan)
-        case .repair(let isWhole): return await plane.repair(isWhole ? .all : .host)
+        case .repair(let isWhole):
+            if isWhole { await prepareEncryption() }
+            return await plane.repair(isWhole ? .all : .host)
         }
         return nil
+    }
+
+    private func prepareEncryption() async {
+        await encryption.prepare { [node] in node.orders.value.assignment?.wireGuardPeers ?? [:] }
     }
 
     private func logRestorations() {
@@ -102,6 +115,9 @@ final class MemberNetworks: NodeNetworks {
         // First what must not wait: a task that leaves is stopped soon.
         if let new = plan.balance {
             found = await plane.setServices(new.services, ports: new.ports, dead: new.dead)
+        }
+        if plane.tables.encryption.map({ $0.peers != plan.wireGuardPeers }) == true {
+            found = await plane.change { $0.encryption?.peers = plan.wireGuardPeers }
         }
         found = await limitForwarding() ?? found
         found = try await join(plan.mesh) ?? found
@@ -188,6 +204,7 @@ final class MemberNetworks: NodeNetworks {
     /// Tells the data plane of the containers that run; the interfaces of all others are removed.
     private func adopt(_ orders: NodeOrders) async throws {
         _ = await limitForwarding()
+        await prepareEncryption()
         if case .v4(let address) = node.member?.tunnel, let port = orders.swarm?.vxlanPort {
             try await plane.setTunnel(address: address, port: UInt16(clamping: port))
         }

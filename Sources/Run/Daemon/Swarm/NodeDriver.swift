@@ -33,6 +33,12 @@ package protocol NodeNetworks: Sendable {
     func perform(_ job: NetworkUpkeep.Job) async throws -> [OverlayProblem]?
     /// Takes the networks from containers outside of services.
     func release() async
+    /// Adds what managers have to know of the node's networking.
+    func describe(_ description: inout NodeDescription)
+}
+
+extension NodeNetworks {
+    package func describe(_ description: inout NodeDescription) {}
 }
 
 /// A node from its start to its stop, for the parts that serve it.

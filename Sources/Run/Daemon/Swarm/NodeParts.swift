@@ -73,6 +73,11 @@ final class NodeParts: Sendable {
         known.platform = machine.platform
         var facts = NodeFacts(machine: known)
         facts.whole = agent == nil ? machine.description : agent?.status.description
+        if var whole = facts.whole {
+            whole.level = .current
+            networks.describe(&whole)
+            facts.whole = whole
+        }
         facts.problem = agent == nil ? EngineLink.absent : problem
         return facts
     }

@@ -19,6 +19,7 @@ extension SwarmService {
         reading.isEngineUp = parts.agent.map { $0.engine != nil }
         reading.canRunTasks = parts.agent?.engine != nil && parts.problem == nil
         reading.firewallRestorations = networks?.plane.restorations ?? 0
+        reading.relay = networks?.tasks.relay.flows ?? (0, 0)
         if let manager {
             let members = manager.members
             reading.manager = SwarmReading.Manager(

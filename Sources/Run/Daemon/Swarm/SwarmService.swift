@@ -82,6 +82,7 @@ final class SwarmService: Sendable {
             node.address = member.host.map { "\($0)" } ?? member.address
             node.taskProblem = status.parts?.problem ?? ""
             node.networkWarnings = networks?.plane.warnings.map { "\($0)" } ?? []
+            node.networkWarnings += networks?.tasks.relay.problems ?? []
         }
         switch status.phase {
         case .inactive: break

@@ -26,6 +26,7 @@ final class TaskConnections: Sendable {
     private static let commandBytesMax = 1 << 20
 
     let plane: DataPlane
+    let relay = PortRelay()
     let folders: TaskFolders
     let names: TaskNames
     let standalone: StandaloneContainers
@@ -38,7 +39,8 @@ final class TaskConnections: Sendable {
         self.node = node
         self.around = around
         // Other daemons on this machine have networks too.
-        plane = DataPlane(DataPlaneSettings(scope: OverlayID("waggle-\("\(node.id)".prefix(8))")))
+        let settings = DataPlaneSettings(scope: OverlayID("waggle-\("\(node.id)".prefix(8))"))
+        plane = DataPlane(settings) { [relay] in relay.update($0, isRepair: $1) }
         folders = TaskFolders(of: node.id, in: around.runtimeDirectory)
         names = TaskNames(node, around)
         standalone = StandaloneContainers(node, around.folder, folders, around.logger)
@@ -66,6 +68,7 @@ final class TaskConnections: Sendable {
             drain: { [self] task in try await names.drain(task) },
             unwire: { [self] task in try await unwire(task) }
         )
+        hooks.engineNetworks = { [self] task in assignment.engineNetworks(of: task) }
         hooks.introduce = { [self] task in try await announce(task, isStarting: true) }
         hooks.adjust = { [around] body, task in
             for warning in around.socket.warnings(body) {

@@ -10,6 +10,7 @@ struct AssignmentRecord: WireMessage {
     var networks: [Network] = []
     var services: [ServiceAddresses] = []
     var names: [NetworkNames] = []
+    var peers: [EncryptionPeer] = []
     var mesh: TaskAttachment?
     var files = TaskFiles()
 
@@ -33,6 +34,7 @@ struct AssignmentRecord: WireMessage {
         networks = change.networks
         services = change.services
         names = change.names
+        peers = change.peers
         mesh = change.mesh
         if !isStored { files = change.files.forNode }
     }
@@ -48,6 +50,7 @@ struct AssignmentRecord: WireMessage {
         coder.messages(8, &files.secrets)
         coder.messages(9, &files.configs)
         coder.messages(10, &names)
+        coder.messages(11, &peers)
     }
 
     /// The change; `range` is where its fields were.
@@ -71,6 +74,7 @@ struct AssignmentRecord: WireMessage {
         change.networks = networks
         change.services = services
         change.names = names
+        change.peers = peers
         change.mesh = mesh
         change.files = files
         return change
@@ -136,6 +140,7 @@ extension Assignment {
         change.networks = networks.map(\.value)
         change.services = services.map(\.value)
         change.names = names.map(\.value)
+        change.peers = keys.map { EncryptionPeer(address: $0.key, key: $0.value) }
         change.mesh = mesh
         return StoredAssignment(change: AssignmentRecord(change, isStored: true)).wireBytes
     }
@@ -201,5 +206,14 @@ extension ServiceNames: WireMessage {
         coder.texts(3, &aliases)
         coder.text(4, &stack)
         coder.address(5, &virtualIPs)
+    }
+}
+
+extension EncryptionPeer: WireMessage {
+    package static var empty: EncryptionPeer { EncryptionPeer(address: "", key: "") }
+
+    package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
+        coder.text(1, &address)
+        coder.text(2, &key)
     }
 }

@@ -15,13 +15,15 @@ extension DispatchMessage: FrameMessage {
         case sendLog = 73
         case enlisted = 74
         case renewCertificate = 75
+        case leaving = 76
+        case drained = 77
     }
 
     package static func bytesMax(ofKind kind: UInt8) -> Int? {
         switch Kind(rawValue: kind) {
-        case .reported, .beat, .enlisted, .renewCertificate: 1 << 10
+        case .reported, .beat, .enlisted, .renewCertificate, .drained: 1 << 10
         case .root, .joined, .renewed, .refused, .sendLog: 32 << 10
-        case .welcome: 1 << 20
+        case .welcome, .leaving: 1 << 20
         case .assign: 256 << 20
         case nil: nil
         }
@@ -45,6 +47,10 @@ extension DispatchMessage: FrameMessage {
             let record = try EnlistedRecord(wireBytes: bytes, in: range)
             self = .enlisted(RaftID(record.raftID), record.consensus)
         case .renewCertificate: self = .renewCertificate
+        case .leaving: self = .leaving(try LeavingTask(wireBytes: bytes, in: range))
+        case .drained:
+            let record = try DrainRecord(wireBytes: bytes, in: range)
+            self = .drained(record.task, isConfirmed: record.isConfirmed)
         case nil: throw .kind(kind, offset: 4)
         }
     }
@@ -59,6 +65,9 @@ extension DispatchMessage: FrameMessage {
         case .welcome(let welcome): Frame.bytes(Kind.welcome, welcome)
         case .assign(let change): Frame.bytes(Kind.assign, AssignmentRecord(change))
         case .reported(let number): Frame.bytes(Kind.reported, NumberedRecord(number: number))
+        case .leaving(let task): Frame.bytes(Kind.leaving, task)
+        case .drained(let task, let isConfirmed):
+            Frame.bytes(Kind.drained, DrainRecord(task: task, isConfirmed: isConfirmed))
         case .beat: Frame.bytes(Kind.beat, EmptyRecord())
         case .sendLog(let id, let task, let query, let manager):
             Frame.bytes(
@@ -165,6 +174,7 @@ extension Welcome: WireMessage {
         coder.blocks(6, &addressPools)
         coder.bytes(7, &root)
         coder.flag(8, &wantsRenewal)
+        coder.number(9, &level.number)
     }
 }
 
@@ -174,5 +184,14 @@ extension Welcome.Manager: WireMessage {
     package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
         coder.id(1, &node)
         coder.text(2, &address)
+    }
+}
+
+extension LeavingTask: WireMessage {
+    package static var empty: LeavingTask { LeavingTask(task: .none, attachments: []) }
+
+    package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
+        coder.id(1, &task)
+        coder.messages(2, &attachments)
     }
 }

@@ -18,11 +18,13 @@ extension NodeMessage: FrameMessage {
         case enlist = 13
         case consensus = 14
         case wantLog = 15
+        case drain = 16
+        case confirm = 17
     }
 
     package static func bytesMax(ofKind kind: UInt8) -> Int? {
         switch Kind(rawValue: kind) {
-        case .askRoot, .beat, .leave, .openLog: 1 << 10
+        case .askRoot, .beat, .leave, .openLog, .drain, .confirm: 1 << 10
         case .join, .renew, .enlist, .consensus, .wantLog: 8 << 10
         // The managers' log keeps a description.
         case .hello, .describe, .endLog: 64 << 10
@@ -54,6 +56,8 @@ extension NodeMessage: FrameMessage {
         case .wantLog:
             let record = try LogRequestRecord(wireBytes: bytes, in: range)
             self = .wantLog(record.id, record.task, record.query)
+        case .drain: self = .drain(try DrainRecord(wireBytes: bytes, in: range).task)
+        case .confirm: self = .confirm(try DrainRecord(wireBytes: bytes, in: range).task)
         case nil: throw .kind(kind, offset: 4)
         }
     }
@@ -68,6 +72,8 @@ extension NodeMessage: FrameMessage {
         case .report(let number, let reports):
             Frame.bytes(Kind.report, ReportRecord(number: number, reports: reports))
         case .attach(let requests): Frame.bytes(Kind.attach, AttachRecord(requests: requests))
+        case .drain(let task): Frame.bytes(Kind.drain, DrainRecord(task: task))
+        case .confirm(let task): Frame.bytes(Kind.confirm, DrainRecord(task: task))
         case .beat: Frame.bytes(Kind.beat, EmptyRecord())
         case .leave: Frame.bytes(Kind.leave, EmptyRecord())
         case .openLog(let id): Frame.bytes(Kind.openLog, id)
@@ -99,6 +105,18 @@ extension TaskStatusReport: WireMessage {
     package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
         coder.id(1, &task)
         coder.message(2, &status)
+    }
+}
+
+struct DrainRecord: WireMessage {
+    var task = TaskID.none
+    var isConfirmed = false
+
+    static var empty: DrainRecord { DrainRecord() }
+
+    mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
+        coder.id(1, &task)
+        coder.flag(2, &isConfirmed)
     }
 }
 
@@ -137,6 +155,7 @@ extension Hello: WireMessage {
     package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
         coder.text(1, &address)
         coder.message(2, &description)
+        coder.number(3, &level.number)
     }
 }
 

@@ -1,0 +1,45 @@
+/// What a node's version of Waggle can do, so that a swarm works during an upgrade.
+///
+/// A node ends its session at a message that it does not know, and ignores options that it does not
+/// know.
+package struct NodeLevel: Hashable, Comparable, Sendable {
+    package static let first = NodeLevel(0)
+    /// Encryption, the options of networks, and confirmed drains.
+    package static let networks = NodeLevel(1)
+    package static let current = networks
+
+    package var number: UInt32
+
+    package init(_ number: UInt32) { self.number = number }
+
+    package static func < (left: Self, right: Self) -> Bool { left.number < right.number }
+}
+
+/// These are engine labels, because managers of every version can store them.
+extension NodeDescription {
+    package static let levelLabel = "waggle.level"
+
+    package var level: NodeLevel {
+        get { NodeLevel(engine?.labels[Self.levelLabel].flatMap { UInt32($0) } ?? 0) }
+        set { engine?.labels[Self.levelLabel] = "\(newValue.number)" }
+    }
+
+    /// The node's public WireGuard key and its data path address; nil if it cannot encrypt.
+    package var wireGuard: (key: String, address: String)? {
+        get {
+            let words = engine?.labels["waggle.wireguard"]?.split(separator: " ") ?? []
+            return words.count == 2 ? (String(words[0]), String(words[1])) : nil
+        }
+        set { engine?.labels["waggle.wireguard"] = newValue.map { "\($0.key) \($0.address)" } }
+    }
+
+    /// Why the node cannot encrypt, with what to do.
+    package var wireGuardProblem: String? {
+        get { engine?.labels["waggle.wireguard.problem"] }
+        set { engine?.labels["waggle.wireguard.problem"] = newValue }
+    }
+}
+
+extension Node {
+    package var level: NodeLevel { description?.level ?? .first }
+}

@@ -1,0 +1,86 @@
+import Base
+import FoundationEssentials
+import LinuxSystem
+package import Overlay
+
+/// WireGuard by `wg`, with the kernel's module or else with `wireguard-go`.
+enum WireGuard {
+    /// Why the node cannot encrypt, with what to do; nil if it can.
+    static func problem() -> String? {
+        guard succeeds("wg --version") else { return "install wireguard-tools" }
+        if succeeds("unshare --net ip link add wg0 type wireguard") { return nil }
+        guard succeeds("wireguard-go --version") else {
+            return "the kernel has no module wireguard; install wireguard-go"
+        }
+        return FileManager.default.fileExists(atPath: "/dev/net/tun")
+            ? nil : "wireguard-go needs /dev/net/tun"
+    }
+
+    /// Creates the interface in another namespace; its socket stays in the current one.
+    ///
+    /// Returns why it failed.
+    static func add(_ name: String, mtu: Int, in path: String) -> String? {
+        if succeeds("ip link add \(name) netns \(path) mtu \(mtu) type wireguard") { return nil }
+        // An interrupted attempt may have left it here. The program exits when its interface is gone.
+        _ = succeeds("ip link delete dev \(name)")
+        // One that has just lost its interface may still have the socket by which `wg` reaches it.
+        try? FileManager.default.removeItem(atPath: "/var/run/wireguard/\(name).sock")
+        for line in ["wireguard-go \(name)", "ip link set dev \(name) netns \(path) mtu \(mtu)"] {
+            let program = HelperProgram(line)
+            do { try program.run() } catch { return program.complaint(error) }
+        }
+        return nil
+    }
+
+    /// The keepalive lets a node that has lost its sessions start new ones at once.
+    static func configuring(_ encryption: Encryption, at end: TunnelEnd) -> HelperProgram {
+        var program = HelperProgram("wg syncconf \(encryption.device) /dev/stdin")
+        program.input = """
+            [Interface]
+            PrivateKey = \(encryption.privateKey.text)
+            ListenPort = \(end.wireGuardPort)
+
+            """
+        for (address, key) in encryption.peers(besides: end.address) {
+            program.input += """
+                [Peer]
+                PublicKey = \(key.text)
+                Endpoint = \(address):\(end.wireGuardPort)
+                AllowedIPs = \(address)/32
+                PersistentKeepalive = 25
+
+                """
+        }
+        return program
+    }
+
+    private static func succeeds(_ line: String) -> Bool { (try? HelperProgram(line).run()) != nil }
+}
+
+extension DataPlane {
+    /// Checks that the node can encrypt, and returns its keys: the stored ones, or new ones.
+    ///
+    /// Throws: why it cannot, with what to do.
+    package func wireGuardKeys(
+        stored: (private: WireGuardKey, public: WireGuardKey)?
+    ) async throws(OverlayProblem) -> Encryption {
+        // `wireguard-go` needs a name that no other daemon on the machine uses.
+        let device = "wg-\(settings.scope.suffix(8))"
+        return try await onThread { () throws(OverlayProblem) in
+            if let problem = WireGuard.problem() { throw OverlayProblem(.encryption, problem) }
+            if let stored {
+                return Encryption(
+                    device: device,
+                    privateKey: stored.private,
+                    publicKey: stored.public
+                )
+            }
+            let own = (try? HelperProgram("wg genkey").run()) ?? ""
+            let shared = try? HelperProgram(name: "wg", arguments: ["pubkey"], input: own).run()
+            guard let own = WireGuardKey(own.dropLast()),
+                let shared = WireGuardKey(shared?.dropLast() ?? "")
+            else { throw OverlayProblem(.encryption, "wg genkey has created no key") }
+            return Encryption(device: device, privateKey: own, publicKey: shared)
+        }.get()
+    }
+}

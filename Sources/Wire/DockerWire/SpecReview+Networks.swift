@@ -1,0 +1,82 @@
+import SwarmCore
+
+/// The driver options of networks, and of a service's attachments to them.
+extension SpecReview {
+    /// The MTUs that leave a container at least the 68 bytes of IPv4, with encryption too.
+    private static let mtus = 178...65_535
+
+    func checkOptions(_ spec: NetworkSpec) throws(DockerFault) {
+        if spec.isOverlay, let text = spec.driver?.options[NetworkSpec.mtuOption], text != "0",
+            !Self.mtus.contains(Int(text) ?? 0)
+        {
+            throw DockerFault(
+                400,
+                "invalid \(NetworkSpec.mtuOption) \"\(text.prefix(32))\": use a number from "
+                    + "\(Self.mtus.lowerBound) to \(Self.mtus.upperBound)"
+            )
+        }
+        // As the leader, an older manager would send its tasks to nodes that ignore the option.
+        let older = state.managers.filter { $0.id != node.id && $0.level < spec.level }
+        if spec.isEncrypted, let manager = older.first {
+            let name = manager.description?.hostname ?? "\(manager.id)"
+            throw DockerFault(
+                409,
+                "cannot create an encrypted network: upgrade Waggle on the manager \(name) first"
+            )
+        }
+    }
+
+    func checkAttachments(_ spec: ServiceSpec) throws(DockerFault) {
+        typealias Config = NetworkAttachmentConfig
+        for config in spec.attachments {
+            if config.sysctls == nil {
+                throw DockerFault(
+                    400,
+                    "invalid \(Config.sysctlsOption): write each as net.ipv4.conf.IFNAME.NAME=VALUE"
+                )
+            }
+            if config.options[Config.interfaceOption] != nil, config.interface == nil {
+                throw DockerFault(
+                    400,
+                    "invalid \(Config.interfaceOption): use up to 15 letters, digits, - and _"
+                )
+            }
+        }
+        let names = spec.attachments.compactMap(\.interface)
+        if Set(names).count < names.count {
+            throw DockerFault(400, "two networks have the same \(Config.interfaceOption)")
+        }
+    }
+
+    /// Warnings about the options of attachments that the overlay driver ignores.
+    func ignoredOptions(in spec: ServiceSpec) -> [String] {
+        let known = [
+            NetworkAttachmentConfig.interfaceOption, NetworkAttachmentConfig.sysctlsOption,
+        ]
+        return spec.attachments.filter { network(of: $0)?.spec.isOfEngine == false }
+            .flatMap { $0.options.warnings(besides: known) }
+    }
+
+    func network(of attachment: NetworkAttachmentConfig) -> Network? {
+        NetworkID(attachment.target).flatMap { state.network($0) }
+    }
+}
+
+extension NetworkSpec {
+    /// Warnings about the options that the overlay driver ignores.
+    var ignoredOptions: [String] {
+        guard isOverlay, let options = driver?.options else { return [] }
+        let isDenied = ["false", "0", "no"].contains(options[Self.encryptedOption]?.lowercased())
+        return options.warnings(besides: [Self.encryptedOption, Self.mtuOption])
+            + (isDenied
+                ? ["the network is encrypted: the option's value is ignored, as in Docker"] : [])
+    }
+}
+
+extension Labels {
+    fileprivate func warnings(besides known: [String]) -> [String] {
+        entries.map(\.key).filter { !known.contains($0) }.prefix(20).map {
+            "driver_opts: \($0.prefix(64)) has no effect on an overlay network"
+        }
+    }
+}
