@@ -230,6 +230,7 @@ let package = Package(
                 "HTTPClient", "NodeStore", arguments, nioCore, nioPosix,
             ],
             path: "Sources/Run/waggle",
+            resources: ["index.html", "page.css", "page.js"].map { .embedInCode("UI/\($0)") },
             swiftSettings: house
         ),
         .target(

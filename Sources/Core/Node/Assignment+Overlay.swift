@@ -52,11 +52,20 @@ extension Assignment {
 
     /// The nodes that can take part in encrypted networks.
     package var wireGuardPeers: [IPv4Address: WireGuardKey] {
-        var peers: [IPv4Address: WireGuardKey] = [:]
-        for (address, key) in keys {
-            if let address = IPv4Address(address) { peers[address] = WireGuardKey(key) }
+        byAddress { WireGuardKey($0.key) }
+    }
+
+    /// Where nodes answer probes on the ingress network.
+    package var meshAddresses: [IPv4Address: IPv4Address] {
+        byAddress { IPv4Address($0.meshAddress) }
+    }
+
+    private func byAddress<Value>(_ value: (NodePeer) -> Value?) -> [IPv4Address: Value] {
+        var all: [IPv4Address: Value] = [:]
+        for (address, peer) in peers {
+            if let address = IPv4Address(address) { all[address] = value(peer) }
         }
-        return peers
+        return all
     }
 
     /// The ports that every node answers, with the backends of their services.

@@ -10,7 +10,7 @@ package struct Balance: Hashable, Sendable {
         /// A container, with its leg on the mesh's network if it has one.
         case container(MeshLeg? = nil)
         /// The mesh; `mtu` is that of its leg to the containers, in bytes.
-        case mesh(mtu: Int, gateway: IPv4Address)
+        case mesh(mtu: Int, gateway: IPv4Address, address: IPv4Address)
     }
 
     /// Rules for fewer backends are there from the start.
@@ -70,12 +70,17 @@ extension OverlayTables {
             guard let mesh, let gateway else { return Balance() }
             let role = Balance.Role.mesh(
                 mtu: mesh.network.mtu(through: tunnel),
-                gateway: gateway.address.address
+                gateway: gateway.address.address,
+                address: mesh.address.address
             )
-            return Balance(role, ports: services == nil ? [:] : ports)
+            return Balance(
+                role,
+                ports: services == nil ? [:] : reachable(ports, on: mesh.network.id)
+            )
         }
         var all: [IPv4Address: [IPv4Address]] = [:]
-        for own in container.legs.compactMap({ services?[$0.network] }) {
+        for network in container.legs.map(\.network) {
+            guard let own = services?[network].map({ reachable($0, on: network) }) else { continue }
             if all.isEmpty { all = own } else { all.merge(own) { first, _ in first } }
         }
         let place = container.legs.firstIndex { $0.network == mesh?.network.id }
@@ -152,10 +157,10 @@ extension Balance.Role {
                     .setAnswerRoute(by: Self.anyMesh, interface: leg.interface),
                     .addAnswerRule(.marked(leg.subnet)),
                 ]
-        case .mesh(_, let gateway):
+        case .mesh(_, let gateway, let address):
             [
                 .setAnswerRoute(by: gateway, interface: RoutingMesh.entry),
-                .addAnswerRule(.notFrom(RoutingMesh.entry)),
+                .addAnswerRule(.notFrom(RoutingMesh.entry)), .addAnswerRule(.exceptOwn(address)),
             ]
         }
     }

@@ -89,6 +89,8 @@ package enum AnswerRule: Hashable, Sendable {
     case marked(CIDR)
     /// All but those that come in by this interface.
     case notFrom(String)
+    /// Not those that the namespace itself sends from this address, which are probes.
+    case exceptOwn(IPv4Address)
 }
 
 /// A value below `/proc/sys/net`.

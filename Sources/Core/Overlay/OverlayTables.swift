@@ -17,6 +17,8 @@ package struct OverlayTables: Hashable, Sendable {
     ///
     /// Nil while a daemon that starts again does not know them; containers keep what they have.
     package var services: [OverlayID: [IPv4Address: [IPv4Address]]]?
+    /// The containers behind broken paths, by networks.
+    package var avoided: [OverlayID: Set<IPv4Address>] = [:]
     /// Nil while the node does not answer published ports.
     package var mesh: RoutingMesh?
     /// The ports that the mesh answers, with the backends to choose from, in order.

@@ -43,12 +43,13 @@ struct RecordsCommand: AsyncParsableCommand {
 struct ExplainCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "explain",
-        abstract: "Explain step by step how a sandbox's query is answered."
+        abstract: "Explain step by step how a container's query is answered."
     )
 
     @Argument(help: "Name to look up.") var name: String
     @Argument(help: "Record type.") var type: String = "A"
-    @Option(help: ArgumentHelp("Sandbox that asks.", valueName: "sb")) var sandbox: String
+    @Option(name: [.customLong("from"), .customLong("sandbox")], help: Resolver.help)
+    var sandbox: String
     @OptionGroup var json: JSONFlag
     @OptionGroup var socket: SocketOption
 

@@ -8,7 +8,8 @@ struct QueryCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "query",
         abstract: "Query a DNS server, by default the one in /etc/resolv.conf.",
-        usage: "waggle query [@ADDR[:PORT]] NAME [TYPE] [--tcp] [--dnssec] [--short] [--json]"
+        usage:
+            "waggle query [@ADDR[:PORT]] NAME [TYPE] [--from X] [--tcp] [--dnssec] [--short] [--json]"
     )
 
     @Argument(
@@ -18,7 +19,9 @@ struct QueryCommand: AsyncParsableCommand {
     @Flag(help: "Use TCP.") var tcp = false
     @Flag(help: "Request DNSSEC signatures.") var dnssec = false
     @Flag(help: "Print only the answer's values.") var short = false
+    @Option(help: Resolver.help) var from: String?
     @OptionGroup var json: JSONFlag
+    @OptionGroup var socket: SocketOption
 
     func validate() throws {
         do {
@@ -26,9 +29,21 @@ struct QueryCommand: AsyncParsableCommand {
         } catch {
             throw ValidationError("\(error)")
         }
+        if from != nil, words.contains(where: { $0.hasPrefix("@") }) {
+            throw ValidationError("give either --from or @ADDR")
+        }
     }
 
     func run() async throws {
+        if let from {
+            let resolver = try await Resolver(from, at: socket.daemon(for: "query"))
+            let flags = [
+                ("--tcp", tcp), ("--dnssec", dnssec), ("--short", short), ("--json", json.json),
+            ]
+            let own = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
+            let arguments = flags.filter(\.1).map(\.0) + ["--", "@\(resolver.address)"] + words
+            throw resolver.run([own, "query"] + arguments, for: "query")
+        }
         let target = try QueryTarget(words)
         let exchange =
             if let server = target.server {

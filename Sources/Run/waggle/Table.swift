@@ -57,7 +57,7 @@ package struct Table {
     }
 
     /// Replaces control characters, which could control the terminal.
-    private static func printable(_ text: String) -> String {
+    static func printable(_ text: String) -> String {
         String(
             String.UnicodeScalarView(
                 text.unicodeScalars.map { $0.value < 0x20 || $0.value == 0x7f ? "?" : $0 }

@@ -12,19 +12,28 @@ extension Views {
             "dropped".padded(to: 11) + "\(Table.cell($0.value)) packets: \($0.key)"
         }
         let tables = [
-            rows(document["endpoints"], ["id", "name", "addresses", "owner", "state"]),
-            rows(document["services"], ["name", "vip", "backends", "ports"]),
-            rows(kernel?["interfaces"], ["container", "name", "address", "mtu", "connected"]),
-            rows(kernel?["peers"], ["address", "node"]),
-            rows(kernel?["balance"], ["target", "backends"]),
+            rows(
+                "Endpoints",
+                document["endpoints"],
+                ["id", "name", "addresses", "owner", "state"]
+            ),
+            rows("Services", document["services"], ["name", "vip", "backends", "ports"]),
+            rows(
+                "Interfaces on this node",
+                kernel?["interfaces"],
+                ["container", "name", "address", "mtu", "connected"]
+            ),
+            rows("Containers on other nodes", kernel?["peers"], ["address", "node"]),
+            rows("Load balancing", kernel?["balance"], ["target", "backends"]),
         ]
         let first = (head + problem + drops).joined(separator: "\n")
         return ([first] + tables.compactMap { $0 }).joined(separator: "\n\n")
     }
 
     /// A table whose columns are keys of the elements; nil without elements.
-    private static func rows(_ list: JSONValue?, _ keys: [String]) -> String? {
+    private static func rows(_ title: String, _ list: JSONValue?, _ keys: [String]) -> String? {
         guard let list, list.arrayValue?.isEmpty == false else { return nil }
-        return table(list, keys.map { $0.uppercased() }) { row in keys.map { Table.cell(row[$0]) } }
+        return "\(title):\n"
+            + table(list, keys.map { $0.uppercased() }) { row in keys.map { Table.cell(row[$0]) } }
     }
 }

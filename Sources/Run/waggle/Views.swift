@@ -107,10 +107,57 @@ package enum Views {
             ("state", Table.cell(document["stateDirectory"])),
             ("socket", Table.cell(document["socket"])),
         ]
+        lines.insert(contentsOf: swarm(document), at: 1)
         for problem in document["problems"]?.arrayValue ?? [] {
             lines.append(("problem", Table.cell(problem)))
         }
         return lines.map { $0.0.padded(to: 11) + $0.1 }.joined(separator: "\n")
+    }
+
+    /// The lines of `waggle status` about the swarm and the container engine.
+    private static func swarm(_ document: JSONValue) -> [(String, String)] {
+        var lines: [(String, String)] = []
+        if let cluster = document["cluster"], let state = cluster["state"]?.stringValue {
+            let role = cluster["role"]?.stringValue
+            lines.append(("swarm", state + (role.map { ", \($0)" } ?? "")))
+            let managers = cluster["managers"]?.arrayValue ?? []
+            let count = managers.count { $0["reachable"] == true }
+            if role == "manager", state == "active" {
+                let quorum =
+                    count * 2 > managers.count && cluster["leader"] != .null ? "yes" : "lost"
+                lines.append(("leader", Table.cell(cluster["leader"])))
+                lines.append(
+                    ("quorum", "\(quorum), \(count) of \(managers.count) managers reachable")
+                )
+            } else if role == "worker" {
+                lines.append(("managers", count > 0 ? "connected" : "not connected"))
+            }
+            if state == "active", let tasks = cluster["tasks"] {
+                let (running, starting) = (
+                    Table.cell(tasks["running"]), Table.cell(tasks["starting"])
+                )
+                lines.append(("tasks", "\(running) running, \(starting) starting on this node"))
+            }
+        }
+        if let engine = document["engine"], let socket = engine["socket"]?.stringValue {
+            let state = engine["problem"]?.stringValue ?? "version \(Table.cell(engine["version"]))"
+            lines.append(("engine", "\(socket), \(Table.printable(state))"))
+        }
+        return lines
+    }
+
+    package static func doctor(_ document: JSONValue) -> String {
+        let lines = (document["findings"]?.arrayValue ?? []).map { finding in
+            let (node, problem, fix) = (
+                Table.cell(finding["node"]), Table.cell(finding["problem"]),
+                Table.cell(finding["fix"])
+            )
+            return Table.printable("\(node): \(problem). Fix: \(fix)")
+        }
+        let nodes = document["nodes"]?.arrayValue ?? []
+        let place =
+            nodes.count == 1 ? Table.printable(Table.cell(nodes[0])) : "\(nodes.count) nodes"
+        return lines.isEmpty ? "No faults on \(place)." : lines.joined(separator: "\n")
     }
 
     static func table(

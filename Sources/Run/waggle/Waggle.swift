@@ -28,7 +28,8 @@ package struct Waggle: AsyncParsableCommand {
             CommandGroup(
                 name: "Inspect",
                 subcommands: [
-                    StatusCommand.self, TopCommand.self, RecordsCommand.self, ExplainCommand.self,
+                    StatusCommand.self, DoctorCommand.self, UICommand.self, TopCommand.self,
+                    RecordsCommand.self, ExplainCommand.self, DigCommand.self,
                     QueryCommand.self, JournalCommand.self,
                 ]
             ),

@@ -7,7 +7,7 @@ typealias LinkReply<Value> = @Sendable (Result<Value, ManagerLink.Failure>) -> V
 
 /// A request for the link's thread.
 enum LinkPost: Sendable {
-    case openLog(LogID, LinkReply<UInt64>)
+    case openLog(LogID, LogPipe, LinkReply<UInt64>)
     case write(UInt64, LogFrame, LinkReply<Void>)
     case endLog(UInt64, String)
     case dropLog(UInt64)
@@ -18,7 +18,7 @@ enum LinkPost: Sendable {
     func refuse(_ failure: ManagerLink.Failure) {
         switch self {
         case .write(_, _, let reply): reply(.failure(failure))
-        case .openLog(_, let reply): reply(.failure(failure))
+        case .openLog(_, _, let reply): reply(.failure(failure))
         case .endLog, .dropLog, .resolved: break
         }
     }

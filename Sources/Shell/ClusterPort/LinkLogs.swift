@@ -8,10 +8,11 @@ package struct LinkLogs: Sendable {
     ///
     /// Throws: `ManagerLink.Failure`.
     package func open(_ id: LogID) async throws -> LogSender {
+        let input = LogPipe()
         let token = try await withCheckedThrowingContinuation { continuation in
-            inbox.post(.openLog(id) { continuation.resume(with: $0) })
+            inbox.post(.openLog(id, input) { continuation.resume(with: $0) })
         }
-        return LogSender(token, inbox)
+        return LogSender(token, inbox, input)
     }
 }
 
@@ -21,8 +22,10 @@ package struct LinkLogs: Sendable {
 package final class LogSender: Sendable {
     private let token: UInt64
     private let inbox: LinkInbox
+    private let input: LogPipe
 
-    init(_ token: UInt64, _ inbox: LinkInbox) {
+    init(_ token: UInt64, _ inbox: LinkInbox, _ input: LogPipe) {
+        self.input = input
         self.token = token
         self.inbox = inbox
     }
@@ -37,6 +40,11 @@ package final class LogSender: Sendable {
             inbox.post(.write(token, frame) { continuation.resume(with: $0) })
         }
     }
+
+    /// The next bytes that the manager has sent in a call.
+    ///
+    /// Only one task may wait at a time. Throws: `PortLog.Failure` once the manager has gone.
+    package func next() async throws -> [UInt8] { try await input.next().frame?.text ?? [] }
 
     /// Ends the log; the reason is empty if there is no more of it.
     package func end(_ reason: String = "") { inbox.post(.endLog(token, reason)) }

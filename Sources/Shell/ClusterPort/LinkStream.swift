@@ -18,6 +18,8 @@ final class LinkStream {
     /// Who waits for room, or for the end.
     var writers: [LinkReply<Void>] = []
     var wasSession = false
+    /// Gets what the manager sends in a call.
+    var input: LogPipe?
     /// When the connection is closed; nil while a log is open.
     private(set) var deadline: Moment?
 
@@ -25,6 +27,8 @@ final class LinkStream {
         self.stream = stream
         deadline = Clock.now().advanced(milliseconds: Self.patience)
     }
+
+    deinit { input?.end(Self.gone.description) }
 
     /// Opens the log once the handshake is done.
     func begin() {

@@ -9,7 +9,7 @@ extension ManagerLink {
     /// Carries out what the sender of a log asks for.
     func take(_ post: LinkPost) {
         switch post {
-        case .openLog(let id, let reply): openLog(id, reply)
+        case .openLog(let id, let input, let reply): openLog(id, input, reply)
         case .write(let token, let frame, let reply):
             guard let log = others[token], !log.stream.isEnding else {
                 return reply(.failure(LinkStream.gone))
@@ -26,11 +26,11 @@ extension ManagerLink {
         }
     }
 
-    private func openLog(_ id: LogID, _ reply: @escaping LinkReply<UInt64>) {
+    private func openLog(_ id: LogID, _ input: LogPipe, _ reply: @escaping LinkReply<UInt64>) {
         guard let manager = routes.take(id) else { return reply(.failure(LinkStream.gone)) }
         do throws(SystemError) {
             let log = LinkStream(try open(manager))
-            log.opening = (id, reply)
+            (log.opening, log.input) = ((id, reply), input)
             others[log.stream.token] = log
         } catch { reply(.failure(ManagerLink.Failure(description: "\(error)"))) }
     }
@@ -39,9 +39,14 @@ extension ManagerLink {
         do throws(StreamFault) {
             try other.stream.serve(ready, &scratch)
             if other.stream.isOpen { other.begin() }
-            // A manager says nothing on a log's connection but why it closes it.
-            if !other.stream.isEnding, case .refused(let refusal) = try other.stream.next() {
-                other.fail(ManagerLink.Failure(description: refusal.reason))
+            while !other.stream.isEnding, let message = try other.stream.next() {
+                if case .refused(let refusal) = message {
+                    other.fail(ManagerLink.Failure(description: refusal.reason))
+                } else if case .input(let bytes) = message,
+                    other.input?.add(LogFrame(.input, bytes)) != true
+                {
+                    throw StreamFault.ended
+                }
             }
             flush(other)
         } catch { drop(other, error) }

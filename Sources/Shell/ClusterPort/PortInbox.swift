@@ -24,6 +24,7 @@ enum PortPost: Sendable {
     case proposed(UInt64, isApplied: Bool)
     case signed(Dispatch.LinkID, SignResult)
     case wantLog(LogID, TaskID, LogQuery, LogPipe)
+    case input(LogID, [UInt8])
     case dropLog(LogID)
     case resumeLog(LogID)
     case replace(PortContext)

@@ -23,6 +23,11 @@ package final class PortLog: Sendable {
 
     deinit { inbox.post(.dropLog(id)) }
 
+    /// Sends bytes of a call to the node, after that has sent its first part.
+    ///
+    /// The node ends a call of which more than 1 MiB is unread.
+    package func send(_ bytes: [UInt8]) { inbox.post(.input(id, bytes)) }
+
     /// The next part; nil at the end of the log.
     ///
     /// Only one task may wait at a time. Throws: `Failure` with a reason for the user, and

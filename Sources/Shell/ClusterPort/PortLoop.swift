@@ -102,6 +102,7 @@ struct PortLoop: ~Copyable {
             case .wantLog(let id, let task, let query, let pipe):
                 logs[id] = (pipe, nil)
                 handle(.wantLog(id, task, query))
+            case .input(let id, let bytes): handle(.input(id, bytes))
             case .dropLog(let id):
                 logs[id] = nil
                 handle(.dropLog(id))

@@ -12,7 +12,7 @@ extension Balance {
         let body =
             switch role {
             case .container(let leg): containerText + (leg.map { Self.text(of: $0) } ?? "")
-            case .mesh(let mtu, _): meshText(mtu: mtu)
+            case .mesh(let mtu, _, _): meshText(mtu: mtu)
             }
         return "table ip \(table)\ndelete table ip \(table)\ntable ip \(table) {\n\(body)}\n"
     }

@@ -94,10 +94,7 @@ package struct OperationRunner: Sendable {
         // The device may have gone with its container.
         case .remove(let name): Self.ip("link delete dev \(name)", harmless: "Cannot find device")
         case .addAnswerRule(let rule):
-            Self.ip(
-                "rule add pref \(OverlayAction.answers) \(rule.text) lookup \(OverlayAction.answers)",
-                harmless: "File exists"
-            )
+            Self.ip("rule add \(rule.text)", harmless: "File exists")
         case .removeEarlierAnswerRule:
             Self.ip(
                 "rule delete pref \(OverlayAction.answers) not fwmark 0/0xffffffff",

@@ -43,9 +43,12 @@ extension OverlayAction {
 extension AnswerRule {
     /// The words of the rule for `ip rule`.
     var text: String {
-        switch self {
-        case .marked(let subnet): "fwmark \(subnet.mark.value)/\(subnet.mark.mask)"
-        case .notFrom(let interface): "not iif \(interface)"
+        let answers = OverlayAction.answers
+        return switch self {
+        case .marked(let subnet):
+            "pref \(answers) fwmark \(subnet.mark.value)/\(subnet.mark.mask) lookup \(answers)"
+        case .notFrom(let interface): "pref \(answers) not iif \(interface) lookup \(answers)"
+        case .exceptOwn(let address): "pref \(answers - 1) from \(address) iif lo lookup main"
         }
     }
 }

@@ -58,12 +58,16 @@ package struct StatusReport: Sendable, Hashable {
         package var role: String?
         package var leader: String?
         package var managers: [Manager] = []
+        /// Of this node.
+        package var runningTasks = 0
+        package var startingTasks = 0
 
         package init() {}
 
         var json: JSONValue {
             [
                 "state": .string(state), "role": .optional(role), "leader": .optional(leader),
+                "tasks": ["running": .integer(runningTasks), "starting": .integer(startingTasks)],
                 "managers": .array(
                     managers.map { (manager) -> JSONValue in
                         [

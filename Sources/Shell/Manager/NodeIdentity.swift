@@ -9,6 +9,12 @@ extension NodeIdentity {
         return validity.map { $0.upperBound - Clock.unixSeconds() } ?? 0
     }
 
+    /// Whether less than a tenth of the certificate's lifetime is left; nodes renew it well before.
+    package var isOverdue: Bool {
+        let validity = try? OpenSSL.Certificate(pem: certificate).validity
+        return validity.map { secondsLeft * 10 < $0.upperBound - $0.lowerBound } ?? false
+    }
+
     /// The role in the certificate.
     ///
     /// A manager loses its log with its role, so only a certificate that says worker makes one.

@@ -8,6 +8,12 @@ package enum StandardStream: Int32, Sendable {
     /// Whether the stream is a terminal.
     package var isTerminal: Bool { isatty(rawValue) == 1 }
 
+    /// Whether the stream is a regular file.
+    package var isFile: Bool {
+        var status = stat()
+        return unsafe fstat(rawValue, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
+    }
+
     /// Asks on the terminal for a line, and does not show what is typed.
     ///
     /// Returns nil at the end of the input, and for a line with Ctrl-C in it. That sends no signal

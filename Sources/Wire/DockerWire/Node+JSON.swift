@@ -55,6 +55,7 @@ extension NodeDescription {
         program.add(ifAny: "EngineVersion", engine?.version ?? "")
         var healthy = self
         (healthy.problem, healthy.wireGuard, healthy.wireGuardProblem) = (nil, nil, nil)
+        (healthy.dataPathAddress, healthy.brokenPaths) = (nil, [])
         healthy.engine?.labels[Self.levelLabel] = nil
         program.add(ifAny: "Labels", healthy.engine?.labels.jsonIfAny)
         program.add(

@@ -60,7 +60,7 @@ enum SessionSamples {
             .sendLog(LogID(high: 1, low: 2), task, query(), to: "10.0.0.2:2377"),
             .refused(SessionRefusal(.elsewhere, "another leads", leader: "10.0.0.2:2377")),
             .enlisted(RaftID(.max), ClusterIdentity(high: .max, low: 1, epoch: .max)),
-            .renewCertificate, .drained(task, isConfirmed: true),
+            .renewCertificate, .input([1]), .drained(task, isConfirmed: true),
             .leaving(LeavingTask(task: task, attachments: try change().tasks[0].attachments)),
         ]
     }
@@ -72,6 +72,7 @@ enum SessionSamples {
         query.since = "1.5"
         query.until = "2.5"
         query.tail = "10"
+        (query.purpose, query.node) = (.examination, NodeID("node1"))
         return query
     }
 
@@ -149,7 +150,9 @@ enum SessionSamples {
         service.virtualIPs = [virtual]
         (names.isComplete, names.services) = (true, [service])
         change.names = [names]
-        change.peers = [EncryptionPeer(address: "10.0.0.2", key: "key")]
+        var peer = NodePeer(address: "10.9.0.2")
+        (peer.name, peer.key, peer.meshAddress) = ("two", "key", "10.0.0.3")
+        change.peers = [peer]
         let mesh = try #require(InterfaceAddress("10.0.1.8/24"))
         change.mesh = TaskAttachment(network: network, addresses: [mesh])
         change.files = try files()

@@ -28,7 +28,8 @@ struct EncryptionTests {
         var reception = try Reception()
         let link = try reception.begin(try reception.cluster.makeNode("a"))
         func keys(_ reception: inout Reception) throws -> [String] {
-            try known(&reception, on: link).keys.map { "\($0.key) \($0.value)" }
+            try known(&reception, on: link).peers.map(\.value).filter { $0.key != "" }
+                .map { "\($0.address) \($0.key)" }
         }
         let left = try reception.cluster.makeNode("b")
         try reception.cluster.apply(.describeNode(left, description(key: "old", at: "10.9.0.2")))

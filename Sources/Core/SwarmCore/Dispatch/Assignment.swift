@@ -11,8 +11,8 @@ package struct Assignment: Sendable {
     package private(set) var names: SortedMap<NetworkID, NetworkNames> = SortedMap()
     /// The node's own address on the ingress network; nil until there is one.
     package private(set) var mesh: TaskAttachment?
-    /// The WireGuard keys of all nodes by their addresses, while a network is encrypted.
-    package private(set) var keys: SortedMap<String, String> = SortedMap()
+    /// All nodes by their data path addresses.
+    package private(set) var peers: SortedMap<String, NodePeer> = SortedMap()
     /// What the node's next containers need of secrets and configs.
     package private(set) var files = TaskFiles()
 
@@ -78,7 +78,7 @@ package struct Assignment: Sendable {
             known.apply(new)
             names[new.network] = known
         }
-        for peer in change.peers { keys[peer.address] = peer.key == "" ? nil : peer.key }
+        for peer in change.peers { peers[peer.address] = peer.name == "" ? nil : peer }
         if let mesh = change.mesh { self.mesh = mesh.addresses.isEmpty ? nil : mesh }
         var usedNetworks: SortedSet<NetworkID> = SortedSet()
         if let mesh { usedNetworks.insert(mesh.network) }
@@ -113,8 +113,8 @@ package struct AssignmentChange: Hashable, Sendable {
     package var services: [ServiceAddresses] = []
     /// Services on the node's networks that it does not know, or whose names have changed.
     package var names: [NetworkNames] = []
-    /// Nodes whose WireGuard keys the node does not know, or that were removed.
-    package var peers: [EncryptionPeer] = []
+    /// Nodes that the node does not know, or that have changed or were removed.
+    package var peers: [NodePeer] = []
     /// The node's place on the ingress network, if it has changed; without an address if there is
     /// none any more.
     package var mesh: TaskAttachment?

@@ -3,7 +3,7 @@ import Base
 /// Logs of tasks on other nodes, each on a connection that the node opens for it.
 extension Dispatch {
     mutating func want(_ id: LogID, _ task: TaskID, _ query: LogQuery, at now: Moment) {
-        guard let node = state.find(task)?.value.node else {
+        guard let node = query.node ?? state.find(task)?.value.node else {
             return put(.endLog(id, "task \(task) is on no node"))
         }
         let limit = now.advanced(milliseconds: Rules.greetingMilliseconds)
@@ -33,7 +33,8 @@ extension Dispatch {
         guard let address = state.find(reader)?.value.manager?.address else {
             return refuse(link, .invalid, Self.isNoManager)
         }
-        guard let node = state.find(task)?.value.node, let session = session(of: node) else {
+        guard let node = query.node ?? state.find(task)?.value.node, let session = session(of: node)
+        else {
             return
         }
         put(.send(session, .sendLog(id, task, query, to: address)))

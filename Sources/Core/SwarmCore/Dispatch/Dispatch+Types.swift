@@ -46,6 +46,8 @@ extension Dispatch {
         case proposed(UInt64, isApplied: Bool)
         /// A user wants the log of a task on another node.
         case wantLog(LogID, TaskID, LogQuery)
+        /// Bytes for the node of a call, once that has sent something.
+        case input(LogID, [UInt8])
         /// Nobody reads the log any more.
         case dropLog(LogID)
     }
@@ -117,13 +119,13 @@ extension Dispatch {
         var changedServices: Set<ServiceID> = []
         /// Services whose names or virtual IPs may have changed since.
         var renamedServices: Set<ServiceID> = []
-        /// Whether the nodes' WireGuard keys may have changed since.
-        var hasKeys = false
+        /// Whether what all nodes know of each other may have changed since.
+        var hasPeers = false
         /// No change is sent before.
         var due = Moment.zero
 
         var isEmpty: Bool {
-            changedNodes.isEmpty && changedServices.isEmpty && renamedServices.isEmpty && !hasKeys
+            changedNodes.isEmpty && changedServices.isEmpty && renamedServices.isEmpty && !hasPeers
         }
     }
 

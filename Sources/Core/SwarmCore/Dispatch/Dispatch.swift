@@ -55,6 +55,8 @@ package struct Dispatch: ~Copyable, Engine {
         case .proposed(let number, let isApplied):
             for item in queue.settle(number, isApplied: isApplied, at: now) { answer(item) }
         case .wantLog(let id, let task, let query): want(id, task, query, at: now)
+        case .input(let id, let bytes):
+            if let link = logs[id]?.link { put(.send(link, .input(bytes))) }
         case .dropLog(let id): if let link = logs.removeValue(forKey: id)?.link { close(link, "") }
         }
         settle(at: now)
@@ -98,7 +100,7 @@ package struct Dispatch: ~Copyable, Engine {
         if root != round.root { round = RenewalRound(root: root, waiting: sessions.keys.sorted()) }
         guard let changes else {
             renewWelcome()
-            news.hasKeys = true
+            news.hasPeers = true
             news.changedServices.formUnion(
                 news.sent.publishers.map(\.key) + new.publishers.map(\.key)
             )
@@ -121,10 +123,9 @@ package struct Dispatch: ~Copyable, Engine {
                 compareRole(of: new.id)
             }
             if step.new?.value.manager != step.old?.value.manager { renewWelcome() }
-            let keys = [step.old, step.new].map { $0?.value.description?.wireGuard }
-            let isKeyNew = keys[0]?.key != keys[1]?.key || keys[0]?.address != keys[1]?.address
-            let isStateNew = step.new?.value.status.state != step.old?.value.status.state
-            if isKeyNew || isStateNew && keys[1] != nil { news.hasKeys = true }
+            let described = [step.old, step.new].map { $0?.value.description }
+            let isKeyNew = described[0]?.wireGuard?.key != described[1]?.wireGuard?.key
+            if described.contains(where: { $0?.dataPathAddress != nil }) { news.hasPeers = true }
             if let new = step.new?.value, sessions[new.id] != nil,
                 isKeyNew || new.attachments != step.old?.value.attachments
             {
@@ -144,7 +145,7 @@ package struct Dispatch: ~Copyable, Engine {
             }
             news.changedNodes.insert(node)
         case .network(let step):
-            if (step.new ?? step.old)?.value.spec.isEncrypted == true { news.hasKeys = true }
+            if (step.new ?? step.old)?.value.spec.isEncrypted == true { news.hasPeers = true }
             guard let old = step.old, step.new != nil else { return }
             for task in state.tasks(on: old.value.id) {
                 if let node = task.node, sessions[node] != nil { news.changedNodes.insert(node) }
@@ -183,7 +184,7 @@ package struct Dispatch: ~Copyable, Engine {
         let ports = state.republished(since: news.sent, among: news.changedServices)
         var names = NameNews(from: news.sent, to: state, renamed: news.renamedServices)
         let nodes = news.changedNodes.union(names.byNode.keys)
-        let peers = news.hasKeys ? state.encryptionPeers(after: news.sent.encryptionKeys) : []
+        let peers = news.hasPeers ? state.peers(after: news.sent.peers) : []
         for node in ports.isEmpty && peers.isEmpty ? nodes.sorted() : sessions.keys.sorted() {
             guard let link = sessions[node] else { continue }
             var change = AssignmentChange()
@@ -356,7 +357,7 @@ package struct Dispatch: ~Copyable, Engine {
         var names = NameNews(from: state, to: state, renamed: [])
         var all = AssignmentChange(from: Assignment(), to: assignment)
         all.names = names.names(for: assignment, after: Assignment())
-        all.peers = state.encryptionPeers(after: [:])
+        all.peers = state.peers(after: [:])
         all.isComplete = true
         all.files = TaskFiles(of: all.tasks, in: state)
         put(.send(id, .assign(all)))

@@ -13,8 +13,18 @@ package struct LogID: Hashable, Comparable, Sendable {
     }
 }
 
-/// Which lines of a task's log are wanted.
+/// Which lines of a task's log are wanted, or what else a manager calls a node for.
 package struct LogQuery: Hashable, Sendable {
+    /// A call uses the connection of a log, on which the manager sends too.
+    package enum Purpose: UInt8, Hashable, Sendable {
+        case log = 0
+        /// The node's part in `waggle doctor`.
+        case examination = 1
+    }
+
+    package var purpose = Purpose.log
+    /// The node to call; nil for that of the task.
+    package var node: NodeID?
     package var follows = false
     package var hasOutput = true
     package var hasErrors = true

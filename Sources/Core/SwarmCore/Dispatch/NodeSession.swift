@@ -271,7 +271,7 @@ package struct NodeSession: ~Copyable, Engine {
         case .drained(let task, let isConfirmed):
             facts.drains.removeAll { $0.task == task }
             put(.drained(task, isConfirmed: isConfirmed))
-        case .root, .joined, .enlisted: break
+        case .root, .joined, .enlisted, .input: break
         }
     }
 

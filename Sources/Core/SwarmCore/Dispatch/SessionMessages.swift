@@ -72,6 +72,8 @@ package enum DispatchMessage: Hashable, Sendable {
     case enlisted(RaftID, ClusterIdentity)
     /// The node's role has changed, so the node should renew its certificate.
     case renewCertificate
+    /// Bytes of a call, on the connection that the node has opened for it.
+    case input([UInt8])
     /// Asks for `confirm`.
     case leaving(LeavingTask)
     /// No node is left to wait for; `isConfirmed` is false if some could not be asked.

@@ -1,4 +1,5 @@
 import Base
+import DockerWire
 import HTTPAPI
 import JSONWire
 import LinuxSystem
@@ -33,8 +34,16 @@ struct LocalAPI: Sendable {
                 await swarm.describe(in: &report)
                 return .json(report.json, index: report.index)
             case .network(let name, _): return try await network(name)
+            case .explain(let name, let type, let sandbox):
+                return try await ResolverSearch(loop: loop, swarm: swarm).explain(
+                    name,
+                    type,
+                    from: sandbox
+                )
             default: return try await loop.perform { state in state.answer(route) }
             }
+        } catch let fault as DockerFault {
+            return .failure(fault.status, fault.message)
         } catch ControlLoop.Refusal.full {
             return .failure(503, "the daemon has too much to do; try again")
         } catch {

@@ -5,7 +5,7 @@ import JSONWire
 import Node
 import SwarmCore
 
-/// Answers `/waggle/v1/swarm`: backups, and the way back to a restored manager.
+/// Answers `/waggle/v1/swarm`: backups, the way back to a restored manager, and troubleshooting.
 struct SwarmRoutes: Sendable {
     private static let prefix = WaggleRoute.prefix + ["swarm"]
 
@@ -41,7 +41,12 @@ struct SwarmRoutes: Sendable {
                 }
                 try await swarm.driver.run(.reconnect(manager))
                 return .done
-            case ("backup", _):
+            case ("doctor", "GET"): return .json(await SwarmDoctor(swarm: swarm).report())
+            case ("overview", "GET"): return .json(try await overview())
+            case ("resolver", "GET"):
+                let search = ResolverSearch(loop: swarm.host.around.loop, swarm: swarm)
+                return .json(try await search.sandbox(of: parameter("from")).json)
+            case ("backup", _), ("doctor", _), ("overview", _), ("resolver", _):
                 return RouteError.method(request.method, allowed: ["GET", "HEAD"]).response
             case ("restore", _), ("reconnect", _):
                 return RouteError.method(request.method, allowed: ["POST"]).response
@@ -51,6 +56,20 @@ struct SwarmRoutes: Sendable {
             let fault = error as? DockerFault ?? DockerFault(NodeFault(error))
             return .failure(fault.status, fault.message)
         }
+    }
+
+    private func overview() async throws -> JSONValue {
+        let node = await swarm.node()
+        try node.checkManager()
+        let overview = SwarmOverview(swarm.manager?.state ?? ClusterState(), node)
+        var json = overview.json(events: swarm.manager?.events.events(after: 0).0 ?? [])
+        json["node"] = .string(node.machine.name)
+        let problems =
+            (node.hasLeader ? [] : ["the swarm has lost its quorum"]) + [
+                node.problem, node.taskProblem,
+            ]
+        json["problems"] = .strings(problems.filter { $0 != "" } + node.networkWarnings)
+        return json
     }
 
     private func backup() async throws -> APIResponse {

@@ -2,6 +2,7 @@ import Agent
 import Base
 import DockerWire
 import HTTPClient
+import JSONWire
 import LinuxSystem
 import SwarmCore
 
@@ -64,6 +65,19 @@ actor EngineLink {
         await wait(for: Self.lookTimeout) { finding.isAsking }
         if finding.isAsking, finding.value.problem.isEmpty { finding.value.problem = Self.slow }
         return finding.value
+    }
+
+    /// Why the engine cannot run tasks, or else its data directory; neither without an engine.
+    func examine() async -> (problem: String?, directory: String?) {
+        guard let http else { return (nil, nil) }
+        var found = await look()
+        // A busy engine gets a second chance.
+        if found.problem == Self.slow { found = await look() }
+        if found.problem != "" { return (found.problem, nil) }
+        let info = try? await http.send(HTTPRequest("GET", "/info"), timeoutMilliseconds: 1_000)
+        return (
+            nil, info.flatMap { try? JSONValue(parsing: $0.body) }?["DockerRootDir"]?.stringValue
+        )
     }
 
     /// The engine for users' requests, also if it cannot run tasks; waits while it starts.

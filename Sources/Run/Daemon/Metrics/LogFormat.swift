@@ -6,6 +6,9 @@ import Logging
 
 /// Writes log lines to stderr, as text or as JSON.
 struct LineLogHandler: LogHandler {
+    /// The journal adds the time itself.
+    private static let isFile = StandardStream.error.isFile
+
     let format: Configuration.Log.Format
     var logLevel: Logger.Level
     var metadata: Logger.Metadata = [:]
@@ -20,7 +23,9 @@ struct LineLogHandler: LogHandler {
         switch format {
         case .text:
             let pairs = details.map { " \($0.key)=\(Self.quoted("\($0.value)"))" }.joined()
-            StandardStream.error.write("\(event.level) \(event.message)\(pairs)\n")
+            let now = JSONValue.time(nanoseconds: Clock.unixSeconds() * 1_000_000_000)
+            let time = Self.isFile ? " time=\(now.stringValue ?? "")" : ""
+            StandardStream.error.write("\(event.level) \(event.message)\(pairs)\(time)\n")
         case .json:
             var line: JSONValue = [
                 "time": .integer(Clock.unixSeconds()), "level": .string(event.level.rawValue),

@@ -31,6 +31,12 @@ extension MetricsText {
                 [Sample([], swarm.firewallRestorations)]
             )
             writer.family(
+                "waggle_overlay_broken_paths",
+                .gauge,
+                "Paths to nodes with backends whose probes fail.",
+                [Sample([], swarm.brokenPaths)]
+            )
+            writer.family(
                 "waggle_relay_flows",
                 .gauge,
                 "TCP connections and UDP flows of IPv6 clients of published ports.",

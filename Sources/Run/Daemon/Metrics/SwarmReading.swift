@@ -24,6 +24,7 @@ struct SwarmReading: Sendable {
     /// Whether the engine answers and containers can be connected.
     var canRunTasks = false
     var firewallRestorations = 0
+    var brokenPaths = 0
     /// Connections and flows of IPv6 clients.
     var relay = (open: 0, refused: 0)
 }

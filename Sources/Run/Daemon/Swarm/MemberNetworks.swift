@@ -1,5 +1,6 @@
 import Agent
 import Base
+import ClusterPort
 import Configuration
 import DataPlane
 import Gossip
@@ -16,6 +17,7 @@ final class MemberNetworks: NodeNetworks {
     private static let engineTimeout = Duration.seconds(60)
 
     let tasks: TaskConnections
+    let paths: PathMonitor
     private let encryption: NodeEncryption
     private let node: RunningNode
     private let around: SwarmHost.Surroundings
@@ -27,6 +29,7 @@ final class MemberNetworks: NodeNetworks {
         self.node = node
         self.around = around
         tasks = TaskConnections(node, around)
+        paths = PathMonitor(tasks.plane, node.orders, around.logger)
         encryption = NodeEncryption(around.folder, tasks.plane)
     }
 
@@ -38,6 +41,22 @@ final class MemberNetworks: NodeNetworks {
 
     func describe(_ description: inout NodeDescription) {
         encryption.describe(&description, at: node.member?.tunnel)
+        description.dataPathAddress = node.member?.tunnel.map { "\($0)" }
+        description.brokenPaths = Set(paths.broken.keys.map(\.node)).sorted().map { "\($0)" }
+    }
+
+    func answer(_ call: LogSender) async throws {
+        try await NodeExaminer(around: around, member: node.member, networks: self).serve(call)
+    }
+
+    /// The problem with its network's name in place of the id.
+    func named(_ problem: OverlayProblem) -> String {
+        guard case .network(let id) = problem.subject,
+            let network = SwarmCore.NetworkID("\(id)").flatMap({
+                node.orders.value.assignment?.networks[$0]
+            })
+        else { return "\(problem)" }
+        return "network \(network.name): \(problem.reason)"
     }
 
     func release() async { await standalone.leaveSwarm() }
@@ -53,6 +72,7 @@ final class MemberNetworks: NodeNetworks {
             group.addTask {
                 for await new in self.backends.values() { new.map { post(.backends($0)) } }
             }
+            group.addTask { await self.paths.run() }
             group.addTask { for await _ in self.around.overlay.values() { post(.reloaded) } }
             group.addTask {
                 for await case let peers? in self.around.gossip.peers() {

@@ -1,5 +1,6 @@
 package import Agent
 package import Base
+package import ClusterPort
 package import DockerWire
 import LinuxSystem
 package import Logging
@@ -35,10 +36,13 @@ package protocol NodeNetworks: Sendable {
     func release() async
     /// Adds what managers have to know of the node's networking.
     func describe(_ description: inout NodeDescription)
+    /// Takes part in `waggle doctor` of a manager.
+    func answer(_ call: LogSender) async throws
 }
 
 extension NodeNetworks {
     package func describe(_ description: inout NodeDescription) {}
+    package func answer(_ call: LogSender) async throws {}
 }
 
 /// A node from its start to its stop, for the parts that serve it.

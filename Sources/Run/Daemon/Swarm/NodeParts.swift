@@ -84,6 +84,14 @@ final class NodeParts: Sendable {
 
     /// Sends the log of one task to the manager that asked for it.
     func sendLog(_ id: LogID, of task: TaskID, _ query: LogQuery, by logs: LinkLogs) {
+        if query.purpose == .examination {
+            Task {
+                guard let call = try? await logs.open(id) else { return }
+                try? await networks.answer(call)
+                call.end()
+            }
+            return
+        }
         guard let agent, let task = node.orders.value.assignment?.tasks[task] else { return }
         Task {
             guard let sender = try? await logs.open(id) else { return }

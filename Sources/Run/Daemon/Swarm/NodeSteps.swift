@@ -212,6 +212,7 @@ struct NodeSteps: Sendable {
         let hooks = SwarmManager.Hooks(
             changed: { inbox.post(.input(.managerChanged)) },
             wantLog: { inbox.post(.current(.session(.wantLog($0, $1, $2)))) },
+            applied: ChangeLog(logger).note,
             complain: { logger.warning("\($0)") }
         )
         let listen = member.listen ?? settings.listen ?? SwarmAddress.standardListener

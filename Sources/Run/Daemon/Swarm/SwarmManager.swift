@@ -30,6 +30,8 @@ final class SwarmManager: Sendable {
         let changed: @Sendable () -> Void
         /// Ask the leader for the log of a task on another node.
         let wantLog: @Sendable (LogID, TaskID, LogQuery) -> Void
+        /// An entry was applied; called on the log's thread.
+        let applied: @Sendable (ClusterStore, _ isLeading: Bool) -> Void
         /// Tell the operator what is wrong.
         let complain: @Sendable (String) -> Void
     }
@@ -101,6 +103,7 @@ final class SwarmManager: Sendable {
                 leadership.handle(store, leaderTerm: standing.leaderTerm, isAlone: standing.isAlone)
                 port.handle(store, isLeading: isLeading, leader: standing.leader)
                 events.note(store)
+                node.applied(store, isLeading)
                 board.publish(
                     View(state: store.state, isLeading: isLeading, leader: standing.leader)
                 )

@@ -19,6 +19,7 @@ extension SwarmService {
         reading.isEngineUp = parts.agent.map { $0.engine != nil }
         reading.canRunTasks = parts.agent?.engine != nil && parts.problem == nil
         reading.firewallRestorations = networks?.plane.restorations ?? 0
+        reading.brokenPaths = networks?.paths.broken.count ?? 0
         reading.relay = networks?.tasks.relay.flows ?? (0, 0)
         if let manager {
             let members = manager.members
@@ -63,6 +64,9 @@ extension SwarmService {
         if node.problem != "" { report.problems.append("swarm: \(node.problem)") }
         report.swarm.role = node.membership == .worker ? "worker" : "manager"
         for clash in await networks?.plane.clashes() ?? [] { report.problems.append("\(clash)") }
+        let tasks = node.containers.assignment.allTasks.filter { $0.isLive && !$0.isAttachment }
+        report.swarm.runningTasks = tasks.count { $0.observed == .running }
+        report.swarm.startingTasks = tasks.count - report.swarm.runningTasks
         let state = manager?.state ?? ClusterState()
         func name(_ id: NodeID) -> String { state.node(id)?.hostname ?? "\(id)" }
         report.swarm.leader = node.managers.first { $0.isLeader }.map { name($0.id) }

@@ -83,6 +83,7 @@ final class SwarmService: Sendable {
             node.taskProblem = status.parts?.problem ?? ""
             node.networkWarnings = networks?.plane.warnings.map { "\($0)" } ?? []
             node.networkWarnings += networks?.tasks.relay.problems ?? []
+            node.networkWarnings += networks?.paths.problems ?? []
         }
         switch status.phase {
         case .inactive: break

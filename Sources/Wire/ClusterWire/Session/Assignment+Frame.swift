@@ -10,7 +10,7 @@ struct AssignmentRecord: WireMessage {
     var networks: [Network] = []
     var services: [ServiceAddresses] = []
     var names: [NetworkNames] = []
-    var peers: [EncryptionPeer] = []
+    var peers: [NodePeer] = []
     var mesh: TaskAttachment?
     var files = TaskFiles()
 
@@ -140,7 +140,7 @@ extension Assignment {
         change.networks = networks.map(\.value)
         change.services = services.map(\.value)
         change.names = names.map(\.value)
-        change.peers = keys.map { EncryptionPeer(address: $0.key, key: $0.value) }
+        change.peers = peers.map(\.value)
         change.mesh = mesh
         return StoredAssignment(change: AssignmentRecord(change, isStored: true)).wireBytes
     }
@@ -209,11 +209,13 @@ extension ServiceNames: WireMessage {
     }
 }
 
-extension EncryptionPeer: WireMessage {
-    package static var empty: EncryptionPeer { EncryptionPeer(address: "", key: "") }
+extension NodePeer: WireMessage {
+    package static var empty: NodePeer { NodePeer(address: "") }
 
     package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
         coder.text(1, &address)
         coder.text(2, &key)
+        coder.text(3, &name)
+        coder.text(4, &meshAddress)
     }
 }

@@ -17,13 +17,14 @@ extension DispatchMessage: FrameMessage {
         case renewCertificate = 75
         case leaving = 76
         case drained = 77
+        case input = 78
     }
 
     package static func bytesMax(ofKind kind: UInt8) -> Int? {
         switch Kind(rawValue: kind) {
         case .reported, .beat, .enlisted, .renewCertificate, .drained: 1 << 10
         case .root, .joined, .renewed, .refused, .sendLog: 32 << 10
-        case .welcome, .leaving: 1 << 20
+        case .welcome, .leaving, .input: 1 << 20
         case .assign: 256 << 20
         case nil: nil
         }
@@ -51,6 +52,7 @@ extension DispatchMessage: FrameMessage {
         case .drained:
             let record = try DrainRecord(wireBytes: bytes, in: range)
             self = .drained(record.task, isConfirmed: record.isConfirmed)
+        case .input: self = .input(try BytesRecord(wireBytes: bytes, in: range).bytes)
         case nil: throw .kind(kind, offset: 4)
         }
     }
@@ -68,6 +70,7 @@ extension DispatchMessage: FrameMessage {
         case .leaving(let task): Frame.bytes(Kind.leaving, task)
         case .drained(let task, let isConfirmed):
             Frame.bytes(Kind.drained, DrainRecord(task: task, isConfirmed: isConfirmed))
+        case .input(let bytes): Frame.bytes(Kind.input, BytesRecord(bytes: bytes))
         case .beat: Frame.bytes(Kind.beat, EmptyRecord())
         case .sendLog(let id, let task, let query, let manager):
             Frame.bytes(
@@ -134,6 +137,8 @@ extension LogQuery: WireMessage {
         coder.text(5, &since)
         coder.text(6, &until)
         coder.text(7, &tail)
+        coder.kind(8, &purpose)
+        coder.id(9, &node)
     }
 }
 

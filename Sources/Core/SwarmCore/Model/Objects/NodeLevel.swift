@@ -6,7 +6,9 @@ package struct NodeLevel: Hashable, Comparable, Sendable {
     package static let first = NodeLevel(0)
     /// Encryption, the options of networks, and confirmed drains.
     package static let networks = NodeLevel(1)
-    package static let current = networks
+    /// Probes of the paths between nodes, and calls of managers.
+    package static let probes = NodeLevel(2)
+    package static let current = probes
 
     package var number: UInt32
 
@@ -31,6 +33,23 @@ extension NodeDescription {
             return words.count == 2 ? (String(words[0]), String(words[1])) : nil
         }
         set { engine?.labels["waggle.wireguard"] = newValue.map { "\($0.key) \($0.address)" } }
+    }
+
+    /// The address at which other nodes reach its networks.
+    package var dataPathAddress: String? {
+        get { engine?.labels["waggle.address"] ?? wireGuard?.address }
+        set { engine?.labels["waggle.address"] = newValue }
+    }
+
+    /// The data path addresses of the nodes that its probes do not reach.
+    package var brokenPaths: [String] {
+        get {
+            engine?.labels["waggle.broken-paths"]?.split(separator: " ").map { String($0) } ?? []
+        }
+        set {
+            engine?.labels["waggle.broken-paths"] =
+                newValue.isEmpty ? nil : newValue.prefix(30).joined(separator: " ")
+        }
     }
 
     /// Why the node cannot encrypt, with what to do.

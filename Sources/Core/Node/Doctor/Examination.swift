@@ -1,0 +1,84 @@
+package import Overlay
+
+/// One fault that `waggle doctor` reports.
+package struct Finding: Hashable, Sendable, Codable {
+    /// What was checked; the names are stable.
+    package enum Check: String, Hashable, Sendable, Codable {
+        case engine, kernel, tools, firewall, forwarding, subnets, upstreams, disk, tables, swarm
+        case quorum, node, version, clock, certificate, addresses
+        case managerPort, gossip, vxlan, wireguard, mtu, checksums, mesh
+    }
+
+    package let node: String
+    package let check: Check
+    package let problem: String
+    /// What to do, with the command.
+    package let fix: String
+
+    package init(_ node: String, _ check: Check, _ problem: String, fix: String) {
+        self.node = node
+        self.check = check
+        self.problem = problem
+        self.fix = fix
+    }
+}
+
+/// Another node that a node has to probe.
+package struct ExaminedPeer: Hashable, Sendable, Codable {
+    /// Its place among all nodes of the examination.
+    package var number: Int
+    /// The address of gossip and sessions.
+    package var address: String
+    package var dataPathAddress = ""
+    package var meshAddress = ""
+    /// Such as `10.0.0.1:2377`; nil for a worker.
+    package var managerAddress: String?
+    /// Whether it has an encrypted network.
+    package var encrypts = false
+
+    package init(number: Int, address: String) {
+        self.number = number
+        self.address = address
+    }
+}
+
+/// What a node's probes of another one have found; nil stands for a probe that was not possible.
+package struct PeerResult: Hashable, Sendable, Codable {
+    package enum Port: String, Hashable, Sendable, Codable {
+        case open, refused, silent
+    }
+
+    package struct Path: Hashable, Sendable, Codable {
+        package var fault: PathFault?
+        /// The largest MTU between the nodes that works, if large packets are dropped.
+        package var mtu: Int?
+
+        package init(fault: PathFault?, mtu: Int? = nil) {
+            self.fault = fault
+            self.mtu = mtu
+        }
+    }
+
+    package var gossipPort: Port?
+    package var managerPort: Port?
+    /// Its gossip port as a container of this node reaches it.
+    package var forwardedPort: Port?
+    package var publishedPort: Port?
+    package var vxlan: Path?
+    package var wireGuard: Path?
+    /// Whether its datagrams have arrived at this node's gossip port.
+    package var isHeardByGossip: Bool?
+    /// Whether its pings have arrived through VXLAN.
+    package var isHeardByVXLAN: Bool?
+
+    package init() {}
+}
+
+/// What one node has found out about itself and others.
+package struct Examination: Hashable, Sendable, Codable {
+    package var machine = MachineState()
+    /// By the numbers of the other nodes.
+    package var peers: [Int: PeerResult] = [:]
+
+    package init() {}
+}

@@ -1,0 +1,60 @@
+extension SwarmTask {
+    /// Why the task has failed or waits; empty if neither.
+    package var problem: String { status.error != "" ? status.error : reason?.text ?? "" }
+}
+
+extension UpdateStatus.State {
+    /// Such as `rollback paused`.
+    package var words: String {
+        switch self {
+        case .unknown: ""
+        case .updating: "updating"
+        case .paused: "paused"
+        case .completed: "completed"
+        case .rollbackStarted: "rollback started"
+        case .rollbackPaused: "rollback paused"
+        case .rollbackCompleted: "rollback completed"
+        }
+    }
+}
+
+extension Change {
+    /// The line of the leader's log for a change of a service or a failed task; nil for all others.
+    ///
+    /// What users have written is only in the details.
+    package func logLine(
+        in state: ClusterState
+    ) -> (isWarning: Bool, text: String, details: [String: String])? {
+        switch content {
+        case .task(let step):
+            guard let task = step.new?.value, step.old?.value.observed != task.observed,
+                [.failed, .rejected].contains(task.observed), !task.isAttachment
+            else { return nil }
+            let node = task.node.flatMap { state.node($0)?.hostname } ?? ""
+            return (
+                true, "task failed", ["task": task.displayName, "node": node, "why": task.problem]
+            )
+        case .service(let step):
+            let old = step.old.flatMap { $0.value.isPendingDelete ? nil : $0.value }
+            let new = step.new.flatMap { $0.value.isPendingDelete ? nil : $0.value }
+            guard let service = new ?? old else { return nil }
+            var details = ["service": service.name]
+            guard let new else { return (false, "service removed", details) }
+            if let status = new.updateStatus, status.state != old?.updateStatus?.state,
+                ![.unknown, .updating].contains(status.state)
+            {
+                details["why"] = status.message
+                return (
+                    status.state != .completed, "service update: \(status.state.words)", details
+                )
+            }
+            details["image"] = new.spec.task.container?.image
+            if case .replicated(let replicas)? = new.spec.mode {
+                details["replicas"] = "\(replicas)"
+            }
+            if old == nil { return (false, "service created", details) }
+            return old?.specVersion == new.specVersion ? nil : (false, "service changed", details)
+        default: return nil
+        }
+    }
+}

@@ -1,0 +1,72 @@
+import Base
+import DataPlane
+import Logging
+import Node
+import Overlay
+import SwarmCore
+import Synchronization
+
+/// Runs the probes of `PathWatch`, and keeps connections away from the paths that are broken.
+final class PathMonitor: Sendable {
+    private let plane: DataPlane
+    private let orders: Watched<NodeOrders>
+    private let logger: Logger
+    private let known = Mutex<[OverlayPath: PathFault]>([:])
+
+    init(_ plane: DataPlane, _ orders: Watched<NodeOrders>, _ logger: Logger) {
+        self.plane = plane
+        self.orders = orders
+        self.logger = logger
+    }
+
+    var broken: [OverlayPath: PathFault] { known.withLock { $0 } }
+
+    /// One sentence for each broken path.
+    var problems: [String] {
+        broken.sorted { $0.key < $1.key }.prefix(10).map {
+            "\(name(of: $0.key)) is broken: \($0.value.rawValue); run 'waggle doctor' on a manager"
+        }
+    }
+
+    func name(of path: OverlayPath) -> String {
+        let node = orders.value.assignment?.peers["\(path.node)"]?.name ?? "\(path.node)"
+        return "the \(path.isEncrypted ? "encrypted" : "overlay") path to \(node)"
+    }
+
+    /// Runs until it is cancelled.
+    func run() async {
+        var (watch, probes) = (PathWatch(), [PathProbe]())
+        let period = PathWatch.roundMilliseconds
+        for round in 0... {
+            let end = ContinuousClock.now + .milliseconds(period)
+            // Finding the paths takes longer than testing them, on a node with many backends.
+            if round % 5 == 0 || !watch.broken.isEmpty {
+                probes = plane.tables.probes(at: orders.value.assignment?.meshAddresses ?? [:])
+            }
+            let due = watch.next(of: probes)
+            if !due.isEmpty {
+                for (path, fault) in await plane.test(due, milliseconds: period) {
+                    watch.note(fault, on: path)
+                }
+            }
+            await publish(watch.broken)
+            // The rate of probes is fixed.
+            guard (try? await Task.sleep(until: end)) != nil else { return }
+        }
+    }
+
+    private func publish(_ new: [OverlayPath: PathFault]) async {
+        let old = known.withLock { known in
+            defer { known = new }
+            return known
+        }
+        if old.isEmpty, new.isEmpty { return }
+        for (path, fault) in new where old[path] == nil {
+            logger.warning("\(name(of: path)) is broken", metadata: ["why": "\(fault.rawValue)"])
+        }
+        for path in old.keys where new[path] == nil {
+            logger.info("\(name(of: path)) is no longer avoided")
+        }
+        await plane.avoid(Set(new.keys))
+    }
+}

@@ -1,0 +1,89 @@
+import ArgumentParser
+import Base
+import HTTPAPI
+import JSONWire
+import LinuxSystem
+
+struct DigCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "dig",
+        abstract: "Run this machine's dig against the resolver of a container.",
+        usage: "waggle dig --from X ARGUMENTS..."
+    )
+
+    @Option(help: Resolver.help) var from: String
+    @OptionGroup var socket: SocketOption
+    @Argument(parsing: .allUnrecognized, help: "Arguments of dig.") var arguments: [String] = []
+
+    func run() async throws {
+        let resolver = try await Resolver(from, at: socket.daemon(for: "dig"))
+        let server = ["@\(resolver.address.address)", "-p", "\(resolver.address.port)"]
+        guard Resolver.isInstalled("dig") else {
+            throw CommandFailure(
+                .failed,
+                what: "dig",
+                why: "dig is not installed",
+                advice: "install bind9-dnsutils, or use 'waggle query --from'"
+            )
+        }
+        throw resolver.run(["dig"] + server + arguments, for: "dig")
+    }
+}
+
+/// The resolver that `--from` names.
+struct Resolver {
+    static var help: ArgumentHelp {
+        ArgumentHelp(
+            "Service, task, container, network or sandbox of this node that asks.",
+            valueName: "x"
+        )
+    }
+
+    let address: SocketEndpoint
+    /// The path of its network namespace; nil for that of the daemon.
+    private let namespace: String?
+
+    init(_ name: String, at daemon: LocalAPI) async throws {
+        let response = try await daemon.send(
+            "GET",
+            ["swarm", "resolver"],
+            query: [.init("from", name)]
+        )
+        let sandbox = try JSONValue(parsing: response.body)
+        guard let address = sandbox["address"]?.stringValue.flatMap({ SocketEndpoint($0) }) else {
+            let why = sandbox["error"]?.stringValue ?? "it has not started"
+            throw CommandFailure(
+                .failed,
+                what: daemon.words[0],
+                why: "\(name) has no resolver: \(why)"
+            )
+        }
+        self.address = address
+        namespace =
+            sandbox["pid"]?.intValue.map { "/proc/\($0)/ns/net" } ?? sandbox["netns"]?.stringValue
+    }
+
+    static func isInstalled(_ program: String) -> Bool {
+        (Console.environment["PATH"] ?? "").split(separator: ":").contains {
+            Console.exists("\($0)/\(program)")
+        }
+    }
+
+    /// Replaces this process by a program in the resolver's namespace; returns why that has failed.
+    func run(_ words: [String], for command: String) -> CommandFailure {
+        if namespace != nil, !Console.isRoot {
+            return CommandFailure(
+                .failed,
+                what: command,
+                why: "entering a container's network needs root",
+                advice: "run it with sudo"
+            )
+        }
+        let prefix = namespace.map { ["nsenter", "--net=\($0)", "--"] } ?? []
+        return CommandFailure(
+            .failed,
+            what: command,
+            why: "\(Program.replaceProcess(by: prefix + words))"
+        )
+    }
+}

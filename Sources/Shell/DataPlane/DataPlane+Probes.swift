@@ -1,0 +1,98 @@
+package import Base
+package import LinuxSystem
+package import Overlay
+
+/// Probes from the node's namespaces.
+extension DataPlane {
+    /// Nothing listens there, so the kernel refuses a connection.
+    private static let closedPort: UInt16 = 9
+
+    /// Runs probes in a namespace; nil if that is gone.
+    package func probe(
+        _ probes: [Probe],
+        in place: OverlayPlace,
+        from source: IPv4Address? = nil,
+        milliseconds: UInt64
+    ) async -> [Probe.Result]? {
+        if probes.isEmpty { return [] }
+        let path = settings.path(of: place)
+        return try? await onThread { () throws(OverlayProblem) in
+            try? NetworkNamespace.inside(path: path) { () throws(SystemError) in
+                try Probe.run(probes, from: source, milliseconds: milliseconds)
+            }
+        }.get()
+    }
+
+    /// Tests paths; those that this node cannot test now are missing in the result.
+    package func test(_ all: [PathProbe], milliseconds: UInt64) async -> [OverlayPath: PathFault?] {
+        func probes(_ path: PathProbe) -> [Probe] {
+            let port = SocketEndpoint(address: .v4(path.address), port: Self.closedPort)
+            return [
+                .echo(path.address, bytes: 64), .echo(path.address, bytes: path.bytes),
+                .connect(port),
+            ]
+        }
+        return await send(all, probes, milliseconds: milliseconds).mapValues { results in
+            let passes = results.map { $0 != .silent }
+            return PathFault(small: passes[0], large: passes[1], tcp: passes[2])
+        }
+    }
+
+    /// The largest MTU between the nodes with which packets pass these paths, to ten bytes.
+    package func measure(_ all: [PathProbe], milliseconds: UInt64) async -> [OverlayPath: Int] {
+        let sizes = Array(stride(from: 500, through: 1_450, by: 10))
+        let results = await send(
+            all,
+            { path in sizes.map { .echo(path.address, bytes: $0) } },
+            milliseconds: milliseconds
+        )
+        var largest: [OverlayPath: Int] = [:]
+        for (path, results) in results {
+            let overhead = path.isEncrypted ? Encryption.overhead : TunnelEnd.overhead
+            largest[path] = results.lastIndex(of: .answered).map { sizes[$0] + overhead }
+        }
+        return largest
+    }
+
+    private func send(
+        _ all: [PathProbe],
+        _ probes: (PathProbe) -> [Probe],
+        milliseconds: UInt64
+    ) async -> [OverlayPath: [Probe.Result]] {
+        let kinds = [false, true].map { kind in all.filter { $0.path.isEncrypted == kind } }
+        let lists = kinds.map { $0.flatMap(probes) }
+        let source = tables.mesh?.address.address
+        async let plain = probe(
+            lists[0],
+            in: .network(.mesh),
+            from: source,
+            milliseconds: milliseconds
+        )
+        async let encrypted = probe(lists[1], in: .network(.wireGuard), milliseconds: milliseconds)
+        var found: [OverlayPath: [Probe.Result]] = [:]
+        for (paths, results) in zip(kinds, await [plain, encrypted]) {
+            guard let results, !paths.isEmpty else { continue }
+            let count = results.count / paths.count
+            for (place, path) in paths.enumerated() {
+                found[path.path] = Array(results[place * count..<(place + 1) * count])
+            }
+        }
+        return found
+    }
+
+    /// Begins to note the pings that reach this node through the ingress network.
+    package func listenForPings() async -> ProbeListener? {
+        let path = settings.path(of: .network(.mesh))
+        return try? await onThread { () throws(OverlayProblem) in
+            try? NetworkNamespace.inside(path: path) { () throws(SystemError) in try ProbeListener()
+            }
+        }.get()
+    }
+
+    /// Keeps new connections away from the backends behind these paths.
+    package func avoid(_ paths: Set<OverlayPath>) async {
+        let tables = tables
+        let avoided = tables.addresses(behind: paths)
+        if avoided != tables.avoided { _ = await submit { $0.tables.avoided = avoided } }
+    }
+}

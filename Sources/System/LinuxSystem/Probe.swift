@@ -1,0 +1,205 @@
+package import Base
+import Glibc
+
+/// A test of the way to another machine, which its kernel or one of its programs answers.
+package enum Probe: Hashable, Sendable {
+    case connect(SocketEndpoint)
+    /// A ping in a packet of so many bytes.
+    case echo(IPv4Address, bytes: Int)
+    case datagram(SocketEndpoint, [UInt8])
+
+    package enum Result: Hashable, Sendable {
+        case answered
+        /// The machine has said that nothing listens there.
+        case refused
+        case silent
+    }
+
+    /// The time in milliseconds after which a ping or a datagram is sent again.
+    private static let repeatMilliseconds: UInt64 = 300
+    private static let echoToken = UInt64.max
+
+    /// Sends all probes at once, and blocks until each has a result or the time is over.
+    ///
+    /// `source`: the address to send pings and connections from; nil lets the kernel choose.
+    package static func run(
+        _ probes: [Probe],
+        from source: IPv4Address? = nil,
+        milliseconds: UInt64
+    ) throws(SystemError) -> [Result] {
+        let poller = try Poller()
+        let end = Clock.now().advanced(milliseconds: milliseconds)
+        var results = [Result?](repeating: nil, count: probes.count)
+        var sockets: [Int: ProbeSocket] = [:]
+        var pings: ProbeSocket?
+        for (place, probe) in probes.enumerated() {
+            if case .echo = probe {
+                guard pings == nil else { continue }
+                let socket = try ProbeSocket(raw: IPPROTO_ICMP, from: source)
+                try poller.add(socket.raw, token: echoToken, for: .read)
+                pings = socket
+            } else if let socket = try? ProbeSocket(probe, from: source) {
+                let isStream = if case .connect = probe { true } else { false }
+                try poller.add(socket.raw, token: UInt64(place), for: isStream ? .write : .read)
+                sockets[place] = socket
+            } else {
+                results[place] = .silent
+            }
+        }
+        let id = UInt16(truncatingIfNeeded: KernelRandom.uint64())
+        var (next, events) = (Moment.zero, [Poller.Event]())
+        while results.contains(nil), Clock.now() < end {
+            if next <= Clock.now() {
+                next = Clock.now().advanced(milliseconds: repeatMilliseconds)
+                for (place, probe) in probes.enumerated() where results[place] == nil {
+                    probe.send(by: sockets[place] ?? pings, id: id, number: UInt16(clamping: place))
+                }
+            }
+            try poller.wait(until: min(next, end), into: &events)
+            for event in events where event.token != echoToken {
+                guard let socket = sockets.removeValue(forKey: Int(event.token)) else { continue }
+                let error = Sockets.pendingError(of: socket.raw)
+                results[Int(event.token)] =
+                    error.map { $0.isRefused ? .refused : .silent } ?? .answered
+            }
+            for (_, icmp) in pings?.packets() ?? [] where icmp.count >= 8 && icmp[0] == 0 {
+                let place = Int(icmp[6]) << 8 | Int(icmp[7])
+                if icmp[4...5].elementsEqual(id.bytes), place < probes.count {
+                    results[place] = .answered
+                }
+            }
+        }
+        return results.map { $0 ?? .silent }
+    }
+
+    private func send(by socket: ProbeSocket?, id: UInt16, number: UInt16) {
+        guard let socket else { return }
+        switch self {
+        case .connect: break
+        case .datagram(_, let bytes): _ = try? Sockets.send(socket.raw, bytes)
+        case .echo(let address, let bytes):
+            // The rest is zero, so only the header counts for the checksum.
+            let sum = 0x800 + UInt32(id) + UInt32(number)
+            let folded = sum & 0xffff + sum >> 16
+            let checksum = ~UInt16(truncatingIfNeeded: folded + folded >> 16)
+            let packet =
+                [8, 0] + checksum.bytes + id.bytes + number.bytes
+                + [UInt8](repeating: 0, count: max(bytes - 28, 0))
+            socket.send(packet, to: address)
+        }
+    }
+}
+
+/// Notes probes that arrive from other machines, also those that the kernel answers itself.
+package struct ProbeListener: Sendable {
+    private let socket: ProbeSocket
+
+    /// Listens for pings.
+    package init() throws(SystemError) { socket = try ProbeSocket(raw: IPPROTO_ICMP, from: nil) }
+
+    /// Listens for datagrams of two bytes to a port that another socket has.
+    package init(port: UInt16) throws(SystemError) {
+        socket = try ProbeSocket(raw: IPPROTO_UDP, from: nil)
+        try socket.keepDatagrams(to: port, length: 10)
+    }
+
+    /// Who has sent a ping since the last call.
+    package func senders() -> Set<IPv4Address> {
+        Set(socket.packets().filter { $0.payload.first == 8 }.map(\.source))
+    }
+
+    /// The contents of the datagrams since the last call.
+    package func datagrams() -> Set<[UInt8]> {
+        Set(socket.packets().map { Array($0.payload.dropFirst(8)) })
+    }
+}
+
+private final class ProbeSocket: Sendable {
+    private static let attachFilter: Int32 = 26
+    private static let forceReceiveBuffer: Int32 = 33
+
+    private let descriptor: Descriptor
+
+    var raw: Int32 { descriptor.raw }
+
+    private init(
+        _ kind: __socket_type,
+        _ transport: Int,
+        from source: IPv4Address?
+    ) throws(SystemError) {
+        let flags = kind.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue
+        let raw = socket(AF_INET, Int32(flags), Int32(transport))
+        if raw < 0 { throw .last("socket") }
+        descriptor = Descriptor(owning: raw)
+        guard let source else { return }
+        let code = unsafe Sockets.withAddress(of: SocketEndpoint(address: .v4(source), port: 0)) {
+            unsafe bind(raw, $0, $1)
+        }
+        if code != 0 { throw .last("bind") }
+    }
+
+    private init(_ descriptor: consuming Descriptor) { self.descriptor = descriptor }
+
+    convenience init(raw transport: Int, from source: IPv4Address?) throws(SystemError) {
+        try self.init(SOCK_RAW, transport, from: source)
+        var bytes: Int32 = 8 << 20
+        unsafe setsockopt(raw, SOL_SOCKET, Self.forceReceiveBuffer, &bytes, 4)
+    }
+
+    convenience init(_ probe: Probe, from source: IPv4Address?) throws(SystemError) {
+        switch probe {
+        case .datagram(let endpoint, _): self.init(try Sockets.datagram(connectedTo: endpoint))
+        case .connect(let endpoint) where source == nil:
+            self.init(try Sockets.stream(connectedTo: endpoint))
+        case .connect(let endpoint):
+            try self.init(SOCK_STREAM, 0, from: source)
+            let code = unsafe Sockets.withAddress(of: endpoint) { unsafe connect(raw, $0, $1) }
+            if code != 0, errno != EINPROGRESS { throw .last("connect") }
+        case .echo: preconditionFailure("pings share one socket")
+        }
+    }
+
+    func send(_ bytes: [UInt8], to address: IPv4Address) {
+        _ = unsafe Sockets.withAddress(of: SocketEndpoint(address: .v4(address), port: 0)) {
+            unsafe sendto(raw, bytes, bytes.count, 0, $0, $1)
+        }
+    }
+
+    /// The start of each waiting packet of a raw socket, without its IPv4 header.
+    func packets() -> [(source: IPv4Address, payload: [UInt8])] {
+        var (all, buffer) = ([(IPv4Address, [UInt8])](), [UInt8](repeating: 0, count: 80))
+        while all.count < 100_000,
+            let count = try? Sockets.receive(raw, into: &buffer, bytesMax: buffer.count),
+            count >= 20
+        {
+            let source = IPv4Address(buffer[12], buffer[13], buffer[14], buffer[15])
+            all.append((source, Array(buffer[..<count].dropFirst(Int(buffer[0] & 0xf) * 4))))
+        }
+        return all
+    }
+
+    /// Lets the kernel drop all other UDP packets; a busy node has many.
+    func keepDatagrams(to port: UInt16, length: UInt32) throws(SystemError) {
+        // Classic BPF: load the header's length, compare the port and the length, accept or drop.
+        let program: [(code: UInt16, yes: UInt8, no: UInt8, value: UInt32)] = [
+            (0xb1, 0, 0, 0), (0x48, 0, 0, 2), (0x15, 0, 3, UInt32(port)), (0x48, 0, 0, 4),
+            (0x15, 0, 1, length), (0x06, 0, 0, 80), (0x06, 0, 0, 0),
+        ]
+        let code = unsafe program.withUnsafeBytes { steps in
+            unsafe withUnsafeBytes(of: (UInt16(program.count), steps.baseAddress)) {
+                unsafe setsockopt(
+                    raw,
+                    SOL_SOCKET,
+                    Self.attachFilter,
+                    $0.baseAddress,
+                    socklen_t($0.count)
+                )
+            }
+        }
+        if code != 0 { throw .last("setsockopt SO_ATTACH_FILTER") }
+    }
+}
+
+extension UInt16 {
+    fileprivate var bytes: [UInt8] { [UInt8(self >> 8), UInt8(truncatingIfNeeded: self)] }
+}

@@ -1,0 +1,118 @@
+package import JSONWire
+package import SwarmCore
+
+/// The swarm at a glance, for `waggle ui`.
+///
+/// It names each value that it shows, so that no secret, config or environment value gets in.
+package struct SwarmOverview {
+    /// The pending and failed tasks that are shown for each service.
+    private static let problemsMax = 5
+    private static let eventsMax = 30
+
+    private let state: ClusterState
+    private let node: DockerNode
+
+    package init(_ state: ClusterState, _ node: DockerNode) {
+        self.state = state
+        self.node = node
+    }
+
+    package func json(events: [SwarmEvent]) -> JSONValue {
+        let peers = state.peers
+        return [
+            "nodes": .array(
+                state.allNodes.sorted { $0.hostname < $1.hostname }.map { json($0, peers) }
+            ),
+            "services": .array(services.map(json)),
+            "networks": .array(
+                state.allNetworks.filter(\.isListed).sorted { $0.name < $1.name }.map(json)
+            ),
+            "events": .array(events.suffix(Self.eventsMax).reversed().map(Self.json)),
+        ]
+    }
+
+    private var services: [Service] {
+        state.allServices.filter(\.isShown).sorted { $0.name < $1.name }
+    }
+
+    private func json(_ other: SwarmCore.Node, _ peers: [String: NodePeer]) -> JSONValue {
+        var counts: [TaskState: Int] = [:]
+        for task in state.tasks(on: other.id) where !task.isAttachment {
+            counts[task.observed, default: 0] += 1
+        }
+        let manager = node.managers.first { $0.id == other.id }
+        let role = manager.map {
+            $0.isLeader ? "leader" : $0.isReachable ? "manager" : "unreachable manager"
+        }
+        let paths = other.description?.brokenPaths ?? []
+        return [
+            "name": .string(other.hostname), "role": .string(role ?? "worker"),
+            "state": .string("\(other.status.state)"),
+            "availability": .string("\(other.spec.availability)"),
+            "problem": .optional(other.description?.problem),
+            "tasks": .object(
+                counts.sorted { $0.key < $1.key }.map {
+                    JSONMember("\($0.key)", .integer($0.value))
+                }
+            ),
+            "probes": .bool(other.level >= .probes),
+            "brokenPaths": .strings(paths.map { peers[$0]?.name ?? $0 }),
+        ]
+    }
+
+    private func json(_ service: Service) -> JSONValue {
+        let (counts, tasks) = (TaskCounts(service, in: state), state.tasks(of: service.id))
+        let problems = tasks.filter { $0.problem != "" && $0.observed != .shutdown }
+            .sorted { $0.meta.createdAt > $1.meta.createdAt }
+        let current = tasks.count {
+            $0.observed == .running && $0.template.value.spec == service.spec.task
+        }
+        return [
+            "name": .string(service.name),
+            "image": .string(String(service.spec.task.container?.image.prefix { $0 != "@" } ?? "")),
+            "mode": .string((service.spec.mode ?? .replicated(replicas: 1)).name),
+            "running": .integer(counts.running), "desired": .integer(counts.desired),
+            "completed": .integer(counts.completed),
+            "update": service.updateStatus.map { status -> JSONValue in
+                [
+                    "state": .string(status.state.words), "message": .string(status.message),
+                    "current": .integer(current),
+                ]
+            } ?? .null,
+            "problemCount": .integer(problems.count),
+            "problems": .array(
+                problems.prefix(Self.problemsMax).map { task -> JSONValue in
+                    [
+                        "task": .string(task.displayName), "state": .string("\(task.observed)"),
+                        "reason": .string(task.problem),
+                    ]
+                }
+            ),
+        ]
+    }
+
+    private func json(_ network: Network) -> JSONValue {
+        let names = state.services(on: network.id).filter(\.isShown).sorted { $0.name < $1.name }
+            .map { service -> JSONValue in
+                let config = service.spec.attachments.first { $0.target == "\(network.id)" }
+                let virtual = service.endpoint?.virtualIPs.first { $0.network == network.id }
+                return [
+                    "name": .string(service.name), "aliases": .strings(config?.aliases ?? []),
+                    "address": .optional(virtual.map { "\($0.address.address)" }),
+                ]
+            }
+        return [
+            "name": .string(network.name), "encrypted": .bool(network.spec.isEncrypted),
+            "subnets": .strings((network.subnets ?? []).map { "\($0.block)" }),
+            "names": .array(names),
+        ]
+    }
+
+    private static func json(_ event: SwarmEvent) -> JSONValue {
+        let changes = event.differences.map { ", \($0.name) \($0.new)" }.joined()
+        return [
+            "time": .integer(event.time.nanoseconds / 1_000_000_000),
+            "text": .string("\(event.kind) \(event.name): \(event.action.rawValue)\(changes)"),
+        ]
+    }
+}
