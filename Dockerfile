@@ -17,7 +17,7 @@ RUN swift build -c release --static-swift-stdlib --product waggle \
 FROM ${RUNTIME}
 # ip and nft connect containers and make the port redirect in their namespaces; certificates are for TLS upstreams.
 RUN apt-get update \
-    && apt-get install -y --no-install-recommends libldns3 libssl3 libstdc++6 iproute2 iptables nftables wireguard-tools ca-certificates \
+    && apt-get install -y --no-install-recommends libldns3 libssl3 libstdc++6 iproute2 iptables nftables tzdata wireguard-tools ca-certificates \
     && rm -rf /var/lib/apt/lists/*
 COPY --from=build /out/ /
 COPY LICENSE /usr/share/doc/waggle/LICENSE

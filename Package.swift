@@ -486,6 +486,7 @@ if extras.contains("fuzz") {
         fuzz("TableRecordFuzz", ["Gossip", "GossipWire"]),
         fuzz("TableStateFuzz", ["Gossip", "GossipWire"]),
         fuzz("TemplateFuzz", ["SwarmCore"]),
+        fuzz("ScheduleFuzz", ["SwarmCore"]),
         fuzz("TokenFuzz", ["SwarmCore"]),
         fuzz("ZoneFuzz", ["Base", "DNSWire", "LDNS"]),
     ]

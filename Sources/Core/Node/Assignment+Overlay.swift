@@ -45,6 +45,16 @@ extension Assignment {
         return targets
     }
 
+    /// The addresses to which services have limited ports, by the ports' numbers.
+    package var portLimits: [UInt16: [CIDR]] {
+        var all: [UInt16: [CIDR]] = [:]
+        // Unordered: not these, which are in the order of their ids.
+        for (_, service) in services {
+            for limit in service.limits { all[UInt16(clamping: limit.port)] = limit.blocks }
+        }
+        return all
+    }
+
     /// The task's networks that the node's engine has.
     package func engineNetworks(of task: SwarmTask) -> [Network] {
         task.attachments.compactMap { networks[$0.network] }.filter(\.spec.isOfEngine)

@@ -36,6 +36,7 @@ package struct NodePlan: Hashable, Sendable {
     package struct Balance: Hashable, Sendable {
         package var services: [OverlayID: [IPv4Address: [IPv4Address]]] = [:]
         package var ports: [NodePort: [IPv4Address]] = [:]
+        package var limits: [UInt16: [CIDR]] = [:]
         /// The addresses whose tasks have ended since the last plan.
         package var dead: [OverlayID: Set<IPv4Address>] = [:]
     }
@@ -55,6 +56,7 @@ package struct NodePlan: Hashable, Sendable {
         }
         guard let backends else { return }
         var balance = Balance(ports: assignment.meshPorts(backends))
+        balance.limits = assignment.portLimits
         balance.dead = Self.dead(from: old, to: backends)
         // Unordered: the result is a dictionary.
         for (network, new) in backends {

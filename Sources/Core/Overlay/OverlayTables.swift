@@ -27,6 +27,8 @@ package struct OverlayTables: Hashable, Sendable {
     package var ports: [NodePort: [IPv4Address]] = [:]
     /// The node's addresses at which published ports answer.
     package var publishedAt: [CIDR] = CIDR("0.0.0.0/0").map { [$0] } ?? []
+    /// The fewer addresses at which some ports answer, by their numbers.
+    package var limits: [UInt16: [CIDR]] = [:]
     /// Whether a machine that is no router forwards only the packets of containers.
     package var limitsForwarding = true
     /// Networks; one without a container of this node leaves no trace in the kernel.

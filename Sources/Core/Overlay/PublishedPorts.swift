@@ -88,6 +88,8 @@ package struct PublishedPorts: Hashable, Sendable {
     package let addresses: [CIDR]
     /// The addresses on the gateway bridge that the ports lead to.
     package let targets: [NodePort: PortTarget]
+    /// The fewer addresses at which some ports answer, by their numbers.
+    package let limits: [UInt16: [CIDR]]
 }
 
 extension OverlayLayout {
@@ -112,7 +114,8 @@ extension OverlayLayout {
         return PublishedPorts(
             containers: gateway.address.subnet,
             addresses: tables.publishedAt,
-            targets: targets
+            targets: targets,
+            limits: tables.limits
         )
     }
 }

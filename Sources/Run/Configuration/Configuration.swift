@@ -20,6 +20,8 @@ package struct Configuration: Hashable, Sendable {
     /// Nil by default.
     package var cluster: Cluster?
     package var engine: Engine
+    /// The devices that tasks may have, as in `engine.devices`.
+    package var devices: [String] = []
     package var overlay: Overlay
     package var metrics: Metrics
     package var log: Log

@@ -50,6 +50,7 @@ struct ConfigurationKey {
         ConfigurationKey("cluster.advertise", .text),
         ConfigurationKey("cluster.init", .truth),
         ConfigurationKey("engine.socket", .text, flag: "--engine"),
+        ConfigurationKey("engine.devices", .list),
         ConfigurationKey("overlay.balance", .truth),
         ConfigurationKey("overlay.publish", .list),
         ConfigurationKey("overlay.limitForwarding", .truth),

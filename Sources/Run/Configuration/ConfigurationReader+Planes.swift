@@ -99,12 +99,18 @@ extension ConfigurationReader {
         )
     }
 
-    func engine(_ root: inout ObjectReader) throws(FieldError) -> Configuration.Engine {
-        if root.isNull("engine") { return .absent }
+    func engine(
+        _ root: inout ObjectReader
+    ) throws(FieldError) -> (socket: Configuration.Engine, devices: [String]) {
+        if root.isNull("engine") { return (.absent, []) }
         var reader = try section("engine", of: &root)
         let socket = try reader.absolutePath("socket")
+        let wanted = "paths such as /dev/dri or /dev/ttyUSB*"
+        let devices = try reader.list("devices", as: wanted) { path in
+            path.hasPrefix("/dev/") && path.last != "/" && !path.contains("..") ? path : nil
+        }
         try reader.finish()
-        return socket.map { .socket($0) } ?? .standard
+        return (socket.map { .socket($0) } ?? .standard, devices)
     }
 
     func metrics(_ root: inout ObjectReader) throws(FieldError) -> Configuration.Metrics {

@@ -31,6 +31,7 @@ struct ConfigurationReader {
         let nodeName = if let name { name } else { try hostName() }
         let state = try root.absolutePath("stateDirectory")
         let stateDirectory = if let state { state } else { try defaultStateDirectory() }
+        let engine = try engine(&root)
         let configuration = Configuration(
             nodeName: nodeName,
             stateDirectory: stateDirectory,
@@ -39,7 +40,8 @@ struct ConfigurationReader {
             dns: try dns(&root),
             gossip: try gossip(&root),
             cluster: try cluster(&root),
-            engine: try engine(&root),
+            engine: engine.socket,
+            devices: engine.devices,
             overlay: try overlay(&root),
             metrics: try metrics(&root),
             log: try log(&root),

@@ -172,6 +172,7 @@ package struct Daemon: Sendable {
             runtimeDirectory: configuration.runtimeDirectory,
             machine: settings.machine,
             socket: MountedSocket(engine: engineSocket, own: ownSockets),
+            devices: NodeDevices(allowed: configuration.devices),
             logger: logger
         )
         let host = SwarmHost(around, conflicts: conflicts, runsTasks: engineSocket != nil)

@@ -36,7 +36,8 @@ package struct Waggle: AsyncParsableCommand {
             CommandGroup(
                 name: "Swarm",
                 subcommands: [
-                    SetupCommand.self, BackupCommand.self, RestoreCommand.self,
+                    SetupCommand.self, JobsCommand.self, RebalanceCommand.self, BackupCommand.self,
+                    RestoreCommand.self,
                     ReconnectCommand.self, ImportCommand.self,
                 ]
             ),

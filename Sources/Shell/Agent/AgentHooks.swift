@@ -35,6 +35,8 @@ package struct AgentHooks: Sendable {
     package var unwire: @Sendable (TaskID) async throws -> Void
     /// The task's networks that the engine provides.
     package var engineNetworks: @Sendable (SwarmTask) -> [Network] = { _ in [] }
+    /// The devices that tasks may have.
+    package var devices: @Sendable () -> [String] = { [] }
     /// Tells the operator of something that does not make a task fail.
     package var warn: @Sendable (String) -> Void = { _ in }
     /// Changes the body that creates the task's container, for mounts of Docker's socket.

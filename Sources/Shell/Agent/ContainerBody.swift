@@ -160,6 +160,17 @@ struct ContainerBody {
                 }
             ),
         ]
+        if !spec.devices.isEmpty {
+            host["Devices"] = .array(
+                spec.devices.map { device -> JSONValue in
+                    [
+                        "PathOnHost": .string(device.source),
+                        "PathInContainer": .string(device.target),
+                        "CgroupPermissions": .string(device.permissions),
+                    ]
+                }
+            )
+        }
         if let hasInit = spec.hasInit { host["Init"] = .bool(hasInit) }
         if spec.pidsMax > 0 { host["PidsLimit"] = .integer(spec.pidsMax) }
         if let driver = task.template.value.spec.logDriver, !driver.name.isEmpty {

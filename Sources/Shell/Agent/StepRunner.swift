@@ -101,6 +101,11 @@ struct StepRunner: Sendable {
 
     private func taskContainer(_ task: SwarmTask, in network: String) async throws -> JSONValue {
         let body = try ContainerBody(task, on: node)
+        // The node decides about its devices, whatever managers think.
+        if let device = body.spec.devices.first(where: { !hooks.devices().contains($0.source) }) {
+            let reason = "this node has no \(device.source), or engine.devices does not allow it"
+            throw ContainerBody.Refusal(description: reason)
+        }
         guard engine.isPodman else {
             let files = try await place(task, [], in: network)
             guard engine.hasSELinux else { return try body.taskContainer(in: network, files) }

@@ -11,24 +11,25 @@ extension DataPlane {
     /// leaves reach another one. `dead`: backends whose node or process ended without a warning;
     /// all connections to them are forgotten, so that clients hear of it at once. Until the first
     /// call, containers keep what an earlier daemon gave them.
-    /// `ports`: the same for the ports that the mesh answers.
+    /// `ports`: the same for the ports that the mesh answers. `limits`: as in `OverlayTables`.
     ///
     /// Returns nil if other work goes on, such as that for a new container: then only what is in
     /// the packet filters has changed, and the rest follows that work.
     package func setServices(
         _ services: [OverlayID: [IPv4Address: [IPv4Address]]],
         ports: [NodePort: [IPv4Address]] = [:],
+        limits: [UInt16: [CIDR]] = [:],
         dead: [OverlayID: Set<IPv4Address>] = [:]
     ) async -> [OverlayProblem]? {
         let change = { @Sendable (state: inout State) in
             state.tables.services = services
             // The node's own rules have to know other ports.
-            if state.tables.ports.count != ports.count
+            if state.tables.ports.count != ports.count || state.tables.limits != limits
                 || !ports.keys.allSatisfy({ state.tables.ports[$0] != nil })
             {
                 state.isBalancing = false
             }
-            state.tables.ports = ports
+            (state.tables.ports, state.tables.limits) = (ports, limits)
             state.dead.merge(dead) { $0.union($1) }
         }
         guard let work = changeMeanwhile(change) else { return await submit(change) }

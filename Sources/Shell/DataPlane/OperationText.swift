@@ -199,6 +199,10 @@ extension DataPlaneSettings {
         }
         let addresses = ports.addresses.filter { if case .v4 = $0.network { true } else { false } }
             .map(\.description)
+        let limits = ports.limits.sorted { $0.key < $1.key }.map { port, blocks in
+            let others = blocks.filter { !$0.network.isV6 }.map { "ip daddr != \($0) " }.joined()
+            return "meta l4proto { tcp, udp } th dport \(port) \(others)return"
+        }
         return """
               set addresses {
                 type ipv4_addr; flags interval; auto-merge
@@ -214,6 +218,7 @@ extension DataPlaneSettings {
               }
               chain publish {
                 dnat ip to ip daddr . meta l4proto . th dport map @bound
+                \(limits.joined(separator: "\n"))
                 ip daddr @addresses dnat ip to meta l4proto . th dport map @published
               }
               chain from_others {

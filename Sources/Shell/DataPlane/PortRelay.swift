@@ -90,7 +90,15 @@ package final class PortRelay: Sendable {
         return Set(
             ports.targets.keys.filter { $0.transport != .sctp }.flatMap { port in
                 // A UDP reply has to come from the address that was asked, so each has its socket.
-                let all = isEverywhere && port.transport == .tcp ? ["::"] : own
+                var all = isEverywhere && port.transport == .tcp ? ["::"] : own
+                if let limit = ports.limits[port.number] {
+                    all = own.filter { text in
+                        let twins = [IPAddress(text), text == "::1" ? .v4(loopback) : nil]
+                        return twins.contains {
+                            $0.map { one in limit.contains { $0.contains(one) } } == true
+                        }
+                    }
+                }
                 let addresses = port.address.map { $0 == loopback ? ["::1"] : [] } ?? all
                 return addresses.map { Listener(port: port, address: $0) }
             }

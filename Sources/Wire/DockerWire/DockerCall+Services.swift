@@ -116,6 +116,8 @@ extension DockerCall {
         }
         try review.checkHost(spec)
         try review.checkAttachments(spec)
+        try review.settleLabels(of: &spec)
+        spec.task = state.pinned(spec.task)
         return spec
     }
 
@@ -175,6 +177,21 @@ extension DockerCall {
             status.message = "the job has failed and is not restarted: \(task.status.error)"
             service.updateStatus = status
         }
+        if let job = ScheduledJob(service, in: state), !job.isRunning, !job.hasFailed {
+            // Otherwise `docker service create` would wait for the first run.
+            var status = UpdateStatus()
+            (status.state, status.message) = (.completed, "waiting for the next scheduled run")
+            (status.startedAt, status.completedAt) = (
+                service.meta.updatedAt, service.meta.updatedAt
+            )
+            service.updateStatus = status
+        } else if service.updateStatus?.state == .updating,
+            let obstacle = state.obstacle(to: service)
+        {
+            service.updateStatus?.message = obstacle
+        }
+        service.spec = state.shown(service.spec)
+        service.previousSpec = service.previousSpec.map(state.shown)
         let all = service.endpoint?.virtualIPs ?? []
         let ingress = all.filter { state.network($0.network)?.spec.isIngress ?? false }
         if !ingress.isEmpty {

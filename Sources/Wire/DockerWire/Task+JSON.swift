@@ -15,7 +15,7 @@ struct TaskWriter {
         if let last, last.template === task.template {
             spec = last.spec
         } else {
-            spec = task.template.value.spec.json(namesRuntime: false)
+            spec = state.shown(task.template.value.spec).json(namesRuntime: false)
             last = (task.template, spec)
         }
         var attachments: [JSONValue] = []
@@ -63,7 +63,7 @@ extension SwarmTask {
         out.add("Timestamp", .time(nanoseconds: time.nanoseconds))
         out.add("State", .string(Names.taskState.name(observed)))
         out.add(ifAny: "Message", status.message)
-        out.add(ifAny: "Err", status.error == "" ? problem : status.error)
+        out.add(ifAny: "Err", problem)
         if let container = status.container {
             out.add(
                 "ContainerStatus",
@@ -78,17 +78,6 @@ extension SwarmTask {
             status.ports.isEmpty ? [:] : ["Ports": .array(status.ports.map { $0.json })]
         )
         return out.value
-    }
-
-    /// Why the task waits, if that is a problem and not the usual course.
-    private var problem: String {
-        guard let reason, isLive else { return "" }
-        switch reason.code {
-        case .noFreeAddress, .noFreeSubnet, .noFreeNetworkNumber, .noFreePort, .portTaken,
-            .subnetTaken, .networkMissing, .noNodeFits, .nodeSilent, .quorum, .givenUp:
-            return reason.text
-        default: return ""
-        }
     }
 
     /// Whether the task was made from the service's current spec.

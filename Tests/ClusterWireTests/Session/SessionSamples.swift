@@ -144,6 +144,8 @@ enum SessionSamples {
             virtualIPs: [Endpoint.VirtualIP(network: network, address: virtual)]
         )
         addresses.ports = [Full.port, PortConfig(target: 80, published: 8080)]
+        addresses.ports.append(PortConfig(target: 5432, published: 5432))
+        addresses.limits = [PortLimit(port: 5432, blocks: [block])]
         change.services = [addresses]
         var (names, service) = (NetworkNames(network: network), ServiceNames(id: addresses.id))
         (service.name, service.aliases, service.stack) = ("shop_web", ["web"], "shop")

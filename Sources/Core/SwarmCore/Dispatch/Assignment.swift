@@ -166,6 +166,7 @@ package struct ServiceAddresses: Hashable, Sendable {
     package var virtualIPs: [Endpoint.VirtualIP]
     /// The published ports with all numbers chosen.
     package var ports: [PortConfig] = []
+    package var limits: [PortLimit] = []
 
     package init(id: ServiceID, virtualIPs: [Endpoint.VirtualIP]) {
         self.id = id
@@ -176,6 +177,7 @@ package struct ServiceAddresses: Hashable, Sendable {
         id = service.id
         virtualIPs = service.endpoint?.virtualIPs ?? []
         ports = service.endpoint?.ports ?? []
+        limits = service.spec.annotations.portLimits
     }
 
     /// Whether every node answers a port of the service.

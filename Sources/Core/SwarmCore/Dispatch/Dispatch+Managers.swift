@@ -26,11 +26,9 @@ extension Dispatch {
                 "this node's version is too old for the swarm; update it to the managers' version"
             return refuse(id, .invalid, reason)
         }
-        // As a leader it would send the tasks of an encrypted network to any node.
-        if state.find(peer.node)?.value.level ?? .first < .networks,
-            state.allNetworks.contains(where: \.spec.isEncrypted)
-        {
-            let reason = "the swarm has an encrypted network; upgrade Waggle on this node"
+        // As a leader it would ignore encryption or labels.
+        if state.find(peer.node)?.value.level ?? .first < state.managerLevel {
+            let reason = "the swarm uses features that this node lacks; upgrade Waggle on it"
             return refuse(id, .later, reason)
         }
         let place = RaftID(max(1, idGenerator.number()))

@@ -20,6 +20,8 @@ package struct LogQuery: Hashable, Sendable {
         case log = 0
         /// The node's part in `waggle doctor`.
         case examination = 1
+        /// A request of `docker exec`, `cp` or the like for the task's container.
+        case container = 2
     }
 
     package var purpose = Purpose.log

@@ -13,6 +13,8 @@ package struct Orchestrator: Sendable {
     private var dirty: SortedSet<ServiceID> = SortedSet()
     /// Services with a task on every node, which changes of nodes affect.
     private var global: SortedSet<ServiceID> = SortedSet()
+    /// Services whose updates wait for other services.
+    private var held: SortedSet<ServiceID> = SortedSet()
     private var dues: SortedMap<ServiceID, Timestamp> = SortedMap()
     private var dueOrder: SortedSet<Pair<Timestamp, ServiceID>> = SortedSet()
     /// Tasks without a service that may have ended.
@@ -70,6 +72,8 @@ package struct Orchestrator: Sendable {
             case .cluster, .network, .secret, .config: break
             }
         }
+        for (id, _) in held { dirty.insert(id) }
+        held = SortedSet()
     }
 
     private mutating func note(_ step: Change.Step<SwarmTask>) {
@@ -139,6 +143,7 @@ package struct Orchestrator: Sendable {
             idGenerator = plan.idGenerator
             commands += plan.commands
             if !plan.commands.isEmpty { planned.append(id) }
+            if plan.progress.isHeld { held.insert(id) }
             visits += plan.visits
             if plan.isFull { break }
             dirty.remove(id)

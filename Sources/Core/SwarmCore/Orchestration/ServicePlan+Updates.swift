@@ -16,6 +16,7 @@ extension ServicePlan {
         }
         progress.isPaused = updateState == .paused || updateState == .rollbackPaused
         for place in places { measure(place) }
+        progress.isHeld = progress.outdated > 0 && state.obstacle(to: service) != nil
         if isUpdating {
             if progress.isFailed, progress.config.failureAction != .proceed {
                 fail()
@@ -113,7 +114,7 @@ extension ServicePlan {
     mutating func mayBegin(_ place: TaskSlot) -> Bool {
         if progress.isPaused { return false }
         if firstOfUpdate(place) != nil { return true }
-        if progress.underWay >= progress.parallelism { return false }
+        if progress.isHeld || progress.underWay >= progress.parallelism { return false }
         progress.underWay += 1
         return true
     }

@@ -71,7 +71,7 @@ struct ServicePlan {
             if row.value.desired == .remove { remove(row) } else { kept.append(row) }
         }
         let places = TaskSlot.places(kept, byNode: isByNode)
-        switch service.spec.mode {
+        switch followSchedule(places) ? service.spec.mode : nil {
         case .replicated(let replicas): planSlots(places, replicas)
         case .global, .globalJob: planNodes(places)
         case .replicatedJob(let concurrent, let total): planJob(places, concurrent, total)

@@ -13,6 +13,8 @@ struct UpdateProgress: Sendable {
     var config = UpdateConfig()
     /// Whether the update is paused: no slot starts, and unfinished ones are reverted.
     var isPaused = false
+    /// Whether the services that this one starts after are not ready.
+    var isHeld = false
     /// Slots in progress, limited by the parallelism.
     var underWay = 0
     /// Slots that have started or still have to.

@@ -20,7 +20,7 @@ enum PlacementFilter: UInt8, Sendable, CaseIterable {
         case .platform: return "unsupported platform on \(nodes)"
         case .ports: return "host-mode port already in use on \(nodes)"
         case .replicas: return "max replicas per node reached on \(nodes)"
-        case .features: return "encryption or a newer Waggle is missing on \(nodes)"
+        case .features: return "a device, encryption or a newer Waggle is missing on \(nodes)"
         }
     }
 }
@@ -77,6 +77,11 @@ struct NodeFilter: Sendable {
     private func missingFeature(on node: Node) -> String? {
         if needs.level == .first { return nil }
         if node.level < needs.level { return "its Waggle is too old for this service; upgrade it" }
+        if let device = needs.devices.first(where: {
+            node.description?.devices.contains($0) != true
+        }) {
+            return "it has no \(device), or its engine.devices does not allow it"
+        }
         guard needs.isEncrypted, node.description?.wireGuard == nil else { return nil }
         return "it cannot encrypt: \(node.description?.wireGuardProblem ?? "it has no key yet")"
     }

@@ -15,6 +15,7 @@ struct PlacementNeeds: Hashable, Sendable {
     var plugins: [NodeDescription.Plugin] = []
     var level = NodeLevel.first
     var isEncrypted = false
+    var devices: [String] = []
     var constraints: [String] = []
     var platforms: [Platform] = []
     var ports: [HostPort] = []
@@ -41,10 +42,15 @@ struct PlacementNeeds: Hashable, Sendable {
         }
         if !template.value.endpoint.ports.isEmpty { ports = template.value.endpoint.hostPorts }
         plugins = Self.plugins(template, in: state)
+        level = template.value.labelLevel
+        devices = template.value.spec.container?.devices.map(\.source) ?? []
         if template.value.networks.isEmpty, template.value.endpoint.ports.isEmpty { return }
         let networks = state.wantedNetworks(of: template).compactMap { state.networks[$0]?.value }
         isEncrypted = networks.contains(where: \.spec.isEncrypted)
-        level = (networks.map(\.spec.level) + template.value.networks.map(\.level)).max() ?? .first
+        level = (networks.map(\.spec.level) + template.value.networks.map(\.level)).reduce(
+            level,
+            max
+        )
     }
 
     /// Plugins for volumes, logs and the task's networks.

@@ -38,7 +38,7 @@ extension Scheduler {
         for place in refused.first..<tasks.count {
             if turn.isFull { break }
             let task = tasks[place].task
-            if turn.successors.contains(task.value.id) { continue }
+            if turn.handled.contains(task.value.id) { continue }
             let reported = task.value.reason.flatMap { $0.code == .noNodeFits ? $0 : nil }
             if let reported {
                 if isReported || reported.renewal > turn.time {

@@ -29,7 +29,7 @@ extension Scheduler {
             else { continue }
             let claims = nodes.loads[node].claim(filter.needs.generic) ?? []
             give(new, Gift(service: service, node: node, weight: weight, claims: claims), &turn)
-            turn.successors.insert(new)
+            turn.handled.insert(new)
         }
     }
 

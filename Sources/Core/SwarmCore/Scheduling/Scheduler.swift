@@ -65,6 +65,7 @@ package struct Scheduler: Sendable {
         }
         for (key, _) in queue {
             if turn.isFull { break }
+            hold(key.second, &turn)
             place(key.second, &turn)
         }
         explain(&turn)
@@ -82,8 +83,8 @@ package struct Scheduler: Sendable {
         let leaving: Set<TaskID>
         var commands: [Command] = []
         var given: [Gift] = []
-        /// Tasks that were placed beside the ones that they replace.
-        var successors: Set<TaskID> = []
+        /// Tasks that were placed beside the ones that they replace, or wait for other services.
+        var handled: Set<TaskID> = []
         var refused: [Refused] = []
         var due: Timestamp?
 
@@ -92,7 +93,7 @@ package struct Scheduler: Sendable {
         func isLeaving(_ task: TaskID) -> Bool { !leaving.isEmpty && leaving.contains(task) }
 
         func needsNoNode(_ task: TaskID) -> Bool {
-            isLeaving(task) || (!successors.isEmpty && successors.contains(task))
+            isLeaving(task) || (!handled.isEmpty && handled.contains(task))
         }
 
         func needs(

@@ -46,9 +46,12 @@ struct SwarmRoutes: Sendable {
             case ("resolver", "GET"):
                 let search = ResolverSearch(loop: swarm.host.around.loop, swarm: swarm)
                 return .json(try await search.sandbox(of: parameter("from")).json)
-            case ("backup", _), ("doctor", _), ("overview", _), ("resolver", _):
+            case ("jobs", "GET"): return .json(try await ServiceRoutes(swarm: swarm).jobs())
+            case ("rebalance", "POST"):
+                return .json(try await ServiceRoutes(swarm: swarm).rebalance(parameter("service")))
+            case ("backup", _), ("jobs", _), ("doctor", _), ("overview", _), ("resolver", _):
                 return RouteError.method(request.method, allowed: ["GET", "HEAD"]).response
-            case ("restore", _), ("reconnect", _):
+            case ("restore", _), ("reconnect", _), ("rebalance", _):
                 return RouteError.method(request.method, allowed: ["POST"]).response
             default: return RouteError.notFound(request.path).response
             }

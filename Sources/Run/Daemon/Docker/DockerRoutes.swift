@@ -22,6 +22,7 @@ struct DockerRoutes: Sendable {
     private let swarm: SwarmService
     private let access: EngineAccess
     private let containers: ContainerRoutes
+    private let remote: RemoteTasks
     /// Of every response.
     private let headers: [DockerReply.Header]
 
@@ -32,6 +33,7 @@ struct DockerRoutes: Sendable {
         node.machine = swarm.settings.machine
         headers = DockerAPI.headers(node)
         containers = ContainerRoutes(swarm, headers: headers)
+        remote = RemoteTasks(swarm)
     }
 
     func answer(_ request: APIRequest, _ input: APIInput) async -> APIAnswer {
@@ -55,6 +57,7 @@ struct DockerRoutes: Sendable {
         }
         var node = await swarm.node()
         if docker.method == "POST" { node.socketDirectories = swarm.host.around.socket.directories }
+        node.zoneRule = MachineFacts.zoneRule
         var ids = IDGenerator(seed: KernelRandom.uint64())
         let answer = DockerAPI.answer(
             docker,
@@ -129,6 +132,16 @@ struct DockerRoutes: Sendable {
 
     private func pass(_ request: APIRequest, _ input: APIInput) async -> APIAnswer {
         do throws(DockerFault) {
+            var request = request
+            let docker = try DockerRequest(request)
+            // A manager needs no engine of its own to reach other nodes.
+            if let task = await remote.task(of: docker, { try? await swarm.engineLink.proxy() }) {
+                guard task.node == swarm.manager?.node else {
+                    return try await remote.answer(request, docker, input, for: task)
+                }
+                request.path[docker.namesVersion ? 2 : 1] = task.status.container?.id ?? ""
+                request.sentTarget = nil
+            }
             return try await containers.answer(request, input, try await swarm.engineLink.proxy())
         } catch {
             return whole(.failure(error))

@@ -22,6 +22,20 @@ enum MachineFacts {
         return machine
     }
 
+    /// The last line of a time zone's file, which is its rule for the future.
+    @Sendable
+    static func zoneRule(_ name: String) -> String? {
+        guard
+            name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "/_+-".contains($0)) }),
+            let bytes = try? TextFile.bytes(
+                path: "/usr/share/zoneinfo/\(name)",
+                bytesMax: textBytesMax
+            ),
+            bytes.starts(with: "TZif".utf8)
+        else { return nil }
+        return bytes.split(separator: 0x0a).last.map { String(decoding: $0, as: UTF8.self) }
+    }
+
     private static func text(_ path: String) -> String {
         (try? TextFile.read(path: path, bytesMax: textBytesMax)) ?? ""
     }

@@ -42,10 +42,15 @@ final class MemberNetworks: NodeNetworks {
     func describe(_ description: inout NodeDescription) {
         encryption.describe(&description, at: node.member?.tunnel)
         description.dataPathAddress = node.member?.tunnel.map { "\($0)" }
+        description.devices = around.devices.offered
         description.brokenPaths = Set(paths.broken.keys.map(\.node)).sorted().map { "\($0)" }
     }
 
-    func answer(_ call: LogSender) async throws {
+    func answer(_ call: LogSender, for purpose: LogQuery.Purpose, _ task: TaskID) async throws {
+        guard purpose == .examination else {
+            let task = node.orders.value.assignment?.tasks[task]
+            return try await TaskCall(around: around, task: task).serve(call)
+        }
         try await NodeExaminer(around: around, member: node.member, networks: self).serve(call)
     }
 
@@ -134,7 +139,12 @@ final class MemberNetworks: NodeNetworks {
         defer { tasks.names.declareServices() }
         // First what must not wait: a task that leaves is stopped soon.
         if let new = plan.balance {
-            found = await plane.setServices(new.services, ports: new.ports, dead: new.dead)
+            found = await plane.setServices(
+                new.services,
+                ports: new.ports,
+                limits: new.limits,
+                dead: new.dead
+            )
         }
         if plane.tables.encryption.map({ $0.peers != plan.wireGuardPeers }) == true {
             found = await plane.change { $0.encryption?.peers = plan.wireGuardPeers }
@@ -236,6 +246,7 @@ final class MemberNetworks: NodeNetworks {
             containers.append(container)
             networks += plan.networks.filter { new in !networks.contains { $0.id == new.id } }
         }
+        await tasks.limitPorts()
         _ = try await join(assignment.routingMesh)
         let (backends, isFresh) = (backends, containers.isEmpty)
         try await around.loop.perform { $0.follow(backends: backends, isFresh: isFresh) }

@@ -36,13 +36,17 @@ package protocol NodeNetworks: Sendable {
     func release() async
     /// Adds what managers have to know of the node's networking.
     func describe(_ description: inout NodeDescription)
-    /// Takes part in `waggle doctor` of a manager.
-    func answer(_ call: LogSender) async throws
+    /// Answers a manager's call.
+    func answer(_ call: LogSender, for purpose: LogQuery.Purpose, _ task: TaskID) async throws
 }
 
 extension NodeNetworks {
     package func describe(_ description: inout NodeDescription) {}
-    package func answer(_ call: LogSender) async throws {}
+    package func answer(
+        _ call: LogSender,
+        for purpose: LogQuery.Purpose,
+        _ task: TaskID
+    ) async throws {}
 }
 
 /// A node from its start to its stop, for the parts that serve it.

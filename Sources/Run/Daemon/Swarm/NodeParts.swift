@@ -84,11 +84,15 @@ final class NodeParts: Sendable {
 
     /// Sends the log of one task to the manager that asked for it.
     func sendLog(_ id: LogID, of task: TaskID, _ query: LogQuery, by logs: LinkLogs) {
-        if query.purpose == .examination {
+        if query.purpose != .log {
             Task {
                 guard let call = try? await logs.open(id) else { return }
-                try? await networks.answer(call)
-                call.end()
+                do {
+                    try await networks.answer(call, for: query.purpose, task)
+                    call.end()
+                } catch {
+                    call.end("\(error)")
+                }
             }
             return
         }

@@ -23,6 +23,7 @@ final class SwarmHost: NodeHost {
         let runtimeDirectory: String
         let machine: DockerNode.Machine
         let socket: MountedSocket
+        let devices: NodeDevices
         let logger: Logger
     }
 

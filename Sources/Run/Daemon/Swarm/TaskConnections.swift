@@ -69,6 +69,7 @@ final class TaskConnections: Sendable {
             unwire: { [self] task in try await unwire(task) }
         )
         hooks.engineNetworks = { [self] task in assignment.engineNetworks(of: task) }
+        hooks.devices = { [around] in around.devices.offered }
         hooks.introduce = { [self] task in try await announce(task, isStarting: true) }
         hooks.adjust = { [around] body, task in
             for warning in around.socket.warnings(body) {
@@ -126,6 +127,7 @@ final class TaskConnections: Sendable {
         if let port = plane.tables.portInUse(of: new) {
             throw NodeFault(.conflict, "Bind for \(port) failed: port is already allocated")
         }
+        if !new.hostPorts.isEmpty { await limitPorts() }
         try await plane.attach(new, to: plan.networks)
         try await tellOthers(of: "\(new.id)", new.legs)
         let gone = (old?.legs ?? []).filter { !new.legs.contains($0) }
@@ -133,6 +135,13 @@ final class TaskConnections: Sendable {
         // A task that runs may have changed its files itself.
         if task.status.container == nil { try writeFiles(plan, of: task, pid, without: gone) }
         return ports
+    }
+
+    /// Puts the limits of ports in place before the ports themselves.
+    func limitPorts() async {
+        let limits = assignment.portLimits
+        if limits.allSatisfy({ plane.tables.limits[$0.key] == $0.value }) { return }
+        _ = await plane.change { $0.limits.merge(limits) { $1 } }
     }
 
     private func writeFiles(

@@ -183,7 +183,23 @@ extension ServiceAddresses: WireMessage {
     package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
         coder.id(1, &id)
         coder.messages(2, &virtualIPs)
-        coder.messages(3, &ports)
+        // A node that does not know the limits must not learn of their ports.
+        let limited = Set(limits.map(\.port))
+        var open = ports.filter { !limited.contains($0.published) }
+        var closed = ports.filter { limited.contains($0.published) }
+        coder.messages(3, &open)
+        coder.messages(4, &closed)
+        coder.messages(5, &limits)
+        ports = open + closed
+    }
+}
+
+extension PortLimit: WireMessage {
+    package static var empty: PortLimit { PortLimit(port: 0, blocks: []) }
+
+    package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
+        coder.number(1, &port)
+        coder.blocks(2, &blocks)
     }
 }
 

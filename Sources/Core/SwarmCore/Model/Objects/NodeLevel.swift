@@ -8,7 +8,9 @@ package struct NodeLevel: Hashable, Comparable, Sendable {
     package static let networks = NodeLevel(1)
     /// Probes of the paths between nodes, and calls of managers.
     package static let probes = NodeLevel(2)
-    package static let current = probes
+    /// The labels of `ServiceLabel`, revisions of files, and exec for managers.
+    package static let labels = NodeLevel(3)
+    package static let current = labels
 
     package var number: UInt32
 

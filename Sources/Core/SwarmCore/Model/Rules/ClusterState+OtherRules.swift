@@ -219,7 +219,7 @@ extension ClusterState {
         try violations.check()
     }
 
-    func check(_ spec: SecretSpec) throws(Rejection) {
+    package func check(_ spec: SecretSpec) throws(Rejection) {
         var violations = Violations()
         NameRule.checkSecret(spec.annotations.name, &violations)
         if spec.driver != nil {
@@ -244,7 +244,7 @@ extension ClusterState {
         try violations.check()
     }
 
-    func check(_ spec: ConfigSpec) throws(Rejection) {
+    package func check(_ spec: ConfigSpec) throws(Rejection) {
         var violations = Violations()
         NameRule.checkSecret(spec.annotations.name, &violations)
         if spec.data.isEmpty || spec.data.count >= Self.configBytesMax {

@@ -1,6 +1,15 @@
 extension SwarmTask {
-    /// Why the task has failed or waits; empty if neither.
-    package var problem: String { status.error != "" ? status.error : reason?.text ?? "" }
+    /// Why the task has failed, or why it waits if that is not the usual course; empty for neither.
+    package var problem: String {
+        guard status.error == "", let reason, isLive else { return status.error }
+        switch reason.code {
+        case .noFreeAddress, .noFreeSubnet, .noFreeNetworkNumber, .noFreePort, .portTaken,
+            .subnetTaken, .networkMissing, .noNodeFits, .updateWaits, .nodeSilent, .quorum,
+            .givenUp:
+            return reason.text
+        default: return ""
+        }
+    }
 }
 
 extension UpdateStatus.State {

@@ -17,6 +17,7 @@ package struct Reason: Hashable, Sendable {
         case noNodeFits = 10
         case waitsForOldTask = 11
         case waitsForDelay = 12
+        /// A paused update, or a task that waits for the services in `waggle.after`.
         case updateWaits = 13
         case nodeSilent = 14
         case quorum = 15

@@ -1,0 +1,107 @@
+/// A job that runs on a schedule; all that is known of its runs follows from the state.
+///
+/// A run is an iteration of the job whose number follows from the minute that it was due. So two
+/// leaders that start the same run start it once.
+package struct ScheduledJob {
+    /// Above the numbers of log entries, which the iterations of deployments have.
+    private static let firstIteration: UInt64 = 1 << 48
+
+    private let service: Service
+    private let schedule: Schedule
+    private let zone: TimeZoneRule
+    /// Those of the last run.
+    private let places: [TaskSlot]
+    /// Whether a task of the last run is still to run or to end.
+    package let isRunning: Bool
+
+    /// Returns nil for a service without a schedule.
+    package init?(_ service: Service, in state: ClusterState) {
+        let labels = service.spec.annotations.labels
+        guard let mode = service.spec.mode, mode.isJob,
+            let schedule = labels[ServiceLabel.schedule].flatMap({ try? Schedule($0) })
+        else { return nil }
+        self.service = service
+        self.schedule = schedule
+        zone = labels[ServiceLabel.zoneRule].flatMap { TimeZoneRule($0) } ?? .utc
+        let iteration = service.jobStatus?.iteration ?? .zero
+        let rows = state.sharedTasks(of: service.id).filter { $0.value.jobIteration == iteration }
+        places = TaskSlot.places(rows, byNode: mode.isByNode)
+        let rule = RestartRule(service.spec)
+        // No other node can take over the task of a global job.
+        let open = places.filter { place in
+            let node = place.node.flatMap { state.find($0)?.value }
+            let isServed = node.map { $0.status.state != .down && $0.spec.availability == .active }
+            return !rule.isOver(place) && (!mode.isByNode || isServed == true)
+        }
+        var isUnfinished = !open.isEmpty
+        if case .replicatedJob(_, let total) = mode, places.count < total { isUnfinished = true }
+        isRunning = iteration.raw >= Self.firstIteration && isUnfinished
+    }
+
+    /// Nil if no run has started since the job was deployed or changed.
+    package var lastStart: Timestamp? {
+        service.jobStatus.flatMap {
+            $0.iteration.raw >= Self.firstIteration ? $0.lastExecution : nil
+        }
+    }
+
+    package var hasFailed: Bool {
+        !isRunning && places.contains { $0.tasks.last?.value.observed != .complete }
+    }
+
+    var hasTasks: Bool { !places.isEmpty }
+
+    /// When the next run is due, if the last one has ended by then.
+    ///
+    /// Times that passed during the last run are skipped. After an outage this is in the past, and
+    /// the one run that follows moves it to the future.
+    package var nextStart: Timestamp? {
+        let ends = places.compactMap { $0.tasks.last?.value.status.appliedAt }
+        let since = (ends + [service.jobStatus?.lastExecution ?? .zero]).max() ?? .zero
+        return schedule.next(after: since, in: zone)
+    }
+
+    /// The next start that is not in the past.
+    package func nextStart(after time: Timestamp) -> Timestamp? {
+        schedule.next(after: time, in: zone)
+    }
+
+    func status(ofRunDue due: Timestamp, at time: Timestamp) -> JobStatus {
+        var status = JobStatus()
+        status.iteration = Version(
+            Self.firstIteration + UInt64(clamping: due.nanoseconds / 60_000_000_000)
+        )
+        status.lastExecution = time
+        return status
+    }
+}
+
+extension ServicePlan {
+    /// How long nodes may join a run of a global job.
+    private static let joiningSeconds: Int64 = 30
+
+    /// Starts the next run of a scheduled job when it is due; returns whether a run needs planning.
+    mutating func followSchedule(_ places: [TaskSlot]) -> Bool {
+        guard let job = ScheduledJob(service, in: state) else { return true }
+        if job.isRunning { return true }
+        if let due = job.nextStart {
+            guard due > time else {
+                propose(.setJobStatus(service.id, job.status(ofRunDue: due, at: time)))
+                return false
+            }
+            wait(until: due)
+        }
+        if let start = job.lastStart,
+            !job.hasTasks || time < start.advanced(by: Self.joiningSeconds)
+        {
+            return true
+        }
+        for place in places {
+            for row in ofThisRun(place).tasks
+            where !row.value.isLive && row.value.observed != .complete {
+                stop(row)
+            }
+        }
+        return false
+    }
+}

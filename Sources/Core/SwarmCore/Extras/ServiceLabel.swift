@@ -1,0 +1,37 @@
+/// The labels by which a service asks for what Docker's swarm does not have.
+package enum ServiceLabel {
+    package static let schedule = "waggle.schedule"
+    package static let zone = "waggle.schedule.zone"
+    package static let after = "waggle.after"
+    /// The published port follows.
+    package static let publishPrefix = "waggle.publish."
+    package static let devices = "waggle.devices"
+
+    /// The rule of the time zone, which the API adds and hides: all managers have to use the same.
+    package static let zoneRule = "waggle.schedule.rule"
+    /// A copy of `devices` among the container's labels, so that a change replaces the tasks.
+    package static let taskDevices = "waggle.service.devices"
+}
+
+extension TaskTemplate {
+    /// The lowest level of a node that obeys the labels.
+    var labelLevel: NodeLevel {
+        let isLimited = serviceAnnotations.labels.entries.contains {
+            $0.key.hasPrefix(ServiceLabel.publishPrefix)
+        }
+        return isLimited || spec.container?.deviceList != nil ? .labels : .first
+    }
+}
+
+extension ClusterState {
+    /// The lowest level of a manager that may lead this swarm.
+    var managerLevel: NodeLevel {
+        let needsLabels = allServices.contains { service in
+            let labels = service.spec.annotations.labels
+            return service.template.value.labelLevel == .labels
+                || labels[ServiceLabel.schedule] != nil || labels[ServiceLabel.after] != nil
+        }
+        return needsLabels
+            ? .labels : allNetworks.contains(where: \.spec.isEncrypted) ? .networks : .first
+    }
+}

@@ -1,0 +1,63 @@
+import DockerWire
+import JSONWire
+import Manager
+import SwarmCore
+
+/// What `waggle jobs` and `waggle rebalance` ask of a manager.
+struct ServiceRoutes: Sendable {
+    let swarm: SwarmService
+
+    private func state(isWriting: Bool) async throws(DockerFault) -> ClusterState {
+        let newest = await swarm.manager?.current(isWriting: isWriting)
+        try await swarm.node().checkManager()
+        if isWriting, newest == nil { throw .noLeader }
+        return newest ?? swarm.manager?.state ?? ClusterState()
+    }
+
+    func jobs() async throws(DockerFault) -> JSONValue {
+        let state = try await state(isWriting: false)
+        func time(_ time: Timestamp?) -> JSONValue {
+            time.map { .time(nanoseconds: $0.nanoseconds / 1_000_000_000 * 1_000_000_000) } ?? .null
+        }
+        let services = state.allServices.filter { !$0.isPendingDelete }.sorted { $0.name < $1.name }
+        return .array(
+            services.compactMap { service in
+                guard let job = ScheduledJob(service, in: state) else { return nil }
+                let labels = service.spec.annotations.labels
+                let result = job.isRunning ? "running" : job.hasFailed ? "failed" : "complete"
+                return [
+                    "name": .string(service.name),
+                    "schedule": .optional(labels[ServiceLabel.schedule]),
+                    "zone": .string(labels[ServiceLabel.zone] ?? "UTC"),
+                    "last": time(job.lastStart),
+                    "result": job.lastStart == nil ? .null : .string(result),
+                    "next": time(job.nextStart(after: .now)),
+                ]
+            }
+        )
+    }
+
+    /// `name`: empty for all replicated services.
+    func rebalance(_ name: String) async throws -> JSONValue {
+        let state = try await state(isWriting: true)
+        var services = state.allServices.filter { service in
+            if case .replicated? = service.spec.mode { !service.isPendingDelete } else { false }
+        }
+        if name != "" {
+            guard
+                let one = state.service(named: name)
+                    ?? ServiceID(name).flatMap({ state.service($0) })
+            else {
+                throw DockerFault(404, "no service \(name); see 'docker service ls'")
+            }
+            guard services.contains(where: { $0.id == one.id }) else {
+                throw DockerFault(400, "\(name) is no replicated service, so its tasks cannot move")
+            }
+            services = [one]
+        }
+        if !services.isEmpty {
+            _ = try await swarm.driver.apply(services.map { .rebalance($0.id, isWanted: true) })
+        }
+        return ["services": .strings(services.map(\.name).sorted())]
+    }
+}

@@ -1,0 +1,140 @@
+import ClusterPort
+import DockerWire
+import HTTPAPI
+import JSONWire
+import Logging
+import SwarmCore
+import Synchronization
+
+/// Passes a manager's requests for the containers of tasks on to their nodes.
+///
+/// Each request has a TLS connection of its own, so a large copy delays no heartbeat. The node
+/// confirms each part of the input, and its reply goes to the client as it is.
+final class RemoteTasks: Sendable {
+    /// Parts of the input that may wait at the node; each has a little over 256 KiB at most.
+    private static let window = 2
+    private static let execsMax = 4_096
+
+    private let swarm: SwarmService
+    /// The tasks of the latest execs on other nodes.
+    private let execs = Mutex<[(id: String, task: TaskID)]>([])
+
+    init(_ swarm: SwarmService) { self.swarm = swarm }
+
+    /// The task that a request is for; nil if it is for a container of this node's engine.
+    func task(of docker: DockerRequest, _ proxy: () async -> EngineProxy?) async -> SwarmTask? {
+        guard let manager = swarm.manager,
+            let route = RemoteRoute(method: docker.method, path: docker.path)
+        else { return nil }
+        switch route {
+        case .exec(let id, _):
+            return execs.withLock { $0.last { $0.id == id } }.flatMap {
+                manager.state.task($0.task)
+            }
+        case .container(let name, _):
+            guard let task = manager.state.task(ofContainer: name) else { return nil }
+            return await proxy()?.inspect(name) == nil ? task : nil
+        }
+    }
+
+    func answer(
+        _ request: APIRequest,
+        _ docker: DockerRequest,
+        _ input: APIInput,
+        for task: SwarmTask
+    ) async throws(DockerFault) -> APIAnswer {
+        let call = try await open(for: task)
+        let head = TaskCall.Head(request, docker, from: swarm.settings.machine.name)
+        swarm.host.around.logger.info(
+            "request for a task on another node",
+            metadata: [
+                "task": "\(task.displayName)", "request": "\(head.summary)",
+                "uid": "\(request.peer.map { "\($0.userID)" } ?? "")",
+            ]
+        )
+        return .raw { [self] output in
+            let (room, confirm) = AsyncStream.makeStream(of: Void.self)
+            for _ in 0..<Self.window { confirm.yield() }
+            try await withThrowingTaskGroup(of: Void.self) { group in
+                group.addTask { try await Self.send(head, request.body, input, to: call, room) }
+                var reply: [UInt8] = []
+                while let frame = try await call.next() {
+                    if frame.stream == .system { confirm.yield() }
+                    guard frame.stream == .output else { continue }
+                    // The client may start the exec as soon as it has its id.
+                    if head.createsExec {
+                        reply += frame.text
+                    } else {
+                        try await output.write(frame.text)
+                    }
+                }
+                group.cancelAll()
+                note(execIn: reply, of: task.id)
+                try await output.write(reply)
+            }
+        }
+    }
+
+    private func open(for task: SwarmTask) async throws(DockerFault) -> PortLog {
+        guard let manager = swarm.manager, let node = task.node.flatMap({ manager.state.node($0) })
+        else {
+            throw DockerFault(503, "the node of \(task.displayName) has left the swarm")
+        }
+        if let older = ([node] + manager.state.managers).first(where: {
+            $0.id != manager.node && $0.level < .labels
+        }) {
+            throw DockerFault(
+                501,
+                "\(task.displayName) runs on \(node.hostname); to reach it from here, upgrade Waggle on \(older.hostname)"
+            )
+        }
+        var query = LogQuery()
+        query.purpose = .container
+        let call = manager.port.log(of: task.id, query)
+        do {
+            _ = try await call.next()
+        } catch {
+            let why = "\(error)".split(separator: ": ").last ?? ""
+            throw DockerFault(503, "cannot reach \(task.displayName) on \(node.hostname): \(why)")
+        }
+        return call
+    }
+
+    private static func send(
+        _ head: TaskCall.Head,
+        _ body: [UInt8],
+        _ input: APIInput,
+        to call: PortLog,
+        _ room: AsyncStream<Void>
+    ) async throws {
+        var room = room.makeAsyncIterator()
+        func send(_ bytes: [UInt8]) async {
+            for start in stride(from: 0, to: bytes.count, by: 256 << 10)
+            where await room.next() != nil {
+                call.send(Array(bytes[start...].prefix(256 << 10)))
+            }
+        }
+        call.send(head.callBytes)
+        await send(body)
+        while let part = try await input.next() {
+            await send(
+                head.isChunked
+                    ? Array("\(String(part.count, radix: 16))\r\n".utf8) + part + [13, 10] : part
+            )
+        }
+        if head.isChunked { await send(Array("0\r\n\r\n".utf8)) }
+        call.send([])
+    }
+
+    private func note(execIn reply: [UInt8], of task: TaskID) {
+        guard let start = reply.firstIndex(of: UInt8(ascii: "{")),
+            let end = reply.lastIndex(of: UInt8(ascii: "}")),
+            start < end,
+            let id = (try? JSONValue(parsing: Array(reply[start...end])))?["Id"]?.stringValue
+        else { return }
+        execs.withLock { execs in
+            execs.append((id, task))
+            if execs.count > Self.execsMax { execs.removeFirst(Self.execsMax / 2) }
+        }
+    }
+}

@@ -1,0 +1,43 @@
+import ArgumentParser
+import HTTPAPI
+import JSONWire
+
+struct JobsCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "jobs",
+        abstract: "List the scheduled jobs with their last and next runs."
+    )
+
+    @OptionGroup var json: JSONFlag
+    @OptionGroup var socket: SocketOption
+
+    func run() async throws {
+        let keys = ["name", "schedule", "zone", "last", "result", "next"]
+        try await socket.daemon(for: "jobs").show(["swarm", "jobs"], asJSON: json.json) { jobs in
+            Views.table(jobs, keys.map { $0.uppercased() }) { job in
+                keys.map { Table.cell(job[$0]) }
+            }
+        }
+    }
+}
+
+struct RebalanceCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "rebalance",
+        abstract: "Spread tasks evenly again, such as after a node has joined.",
+        discussion: "Tasks move one by one in the background; watch them with 'docker service ps'."
+    )
+
+    @Argument(help: "Service to rebalance; all replicated ones by default.") var service: String?
+    @OptionGroup var json: JSONFlag
+    @OptionGroup var socket: SocketOption
+
+    func run() async throws {
+        let daemon = socket.daemon(for: "rebalance")
+        let query = service.map { [APIRequest.Parameter("service", $0)] } ?? []
+        let response = try await daemon.send("POST", ["swarm", "rebalance"], query: query)
+        try daemon.print(response, asJSON: json.json) { document in
+            (document["services"]?.arrayValue ?? []).map { Table.cell($0) }.joined(separator: "\n")
+        }
+    }
+}

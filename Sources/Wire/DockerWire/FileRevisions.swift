@@ -1,0 +1,147 @@
+import SwarmCore
+
+/// Changes the content of a secret or a config that has the label `waggle.update=rolling`.
+///
+/// The state cannot change a file's content. So each new content is a hidden file of its own, a
+/// revision, which a label of the user's file names. Services refer to a revision, and are shown
+/// with the user's file. Nodes and rollbacks need to know nothing of this.
+enum FileRevisions {
+    static let updateLabel = "waggle.update"
+    /// On the user's file: the id of its current revision.
+    static let currentLabel = "waggle.revision"
+    /// On a revision: the id of the user's file.
+    static let ownerLabel = "waggle.revision-of"
+}
+
+extension ClusterFile {
+    var kind: Kind { if case .secret = self { .secret } else { .config } }
+    var isRevision: Bool { annotations.labels[FileRevisions.ownerLabel] != nil }
+
+    var content: (data: [UInt8], templating: Driver?) {
+        switch self {
+        case .secret(let secret): (secret.spec.data, secret.spec.templating)
+        case .config(let config): (config.spec.data, config.spec.templating)
+        }
+    }
+
+    /// The same with other annotations and content.
+    func with(
+        _ annotations: Annotations,
+        _ content: (data: [UInt8], templating: Driver?)
+    ) -> ClusterFile {
+        switch self {
+        case .secret(var secret):
+            (secret.spec.annotations, secret.spec.data, secret.spec.templating) = (
+                annotations, content.data, content.templating
+            )
+            return .secret(secret)
+        case .config(var config):
+            (config.spec.annotations, config.spec.data, config.spec.templating) = (
+                annotations, content.data, content.templating
+            )
+            return .config(config)
+        }
+    }
+
+    /// The command that creates a file with this spec under another id.
+    func creation(id: String) -> Command {
+        switch self {
+        case .secret(let secret): .createSecret(SecretID(id) ?? .none, secret.spec)
+        case .config(let config): .createConfig(ConfigID(id) ?? .none, config.spec)
+        }
+    }
+
+    func update(from version: Version) -> Command {
+        switch self {
+        case .secret(let secret): .updateSecret(secret.id, version, secret.spec)
+        case .config(let config): .updateConfig(config.id, version, config.spec)
+        }
+    }
+}
+
+extension ClusterState {
+    /// The file that has the current content of a user's file.
+    func current(_ file: ClusterFile) -> ClusterFile {
+        file.annotations.labels[FileRevisions.currentLabel].flatMap { self.file(file.kind, id: $0) }
+            ?? file
+    }
+
+    /// The user's file with its current content.
+    func shown(_ file: ClusterFile) -> ClusterFile {
+        var annotations = file.annotations
+        annotations.labels[FileRevisions.currentLabel] = nil
+        return file.with(annotations, current(file).content)
+    }
+
+    func revisions(of file: ClusterFile) -> [ClusterFile] {
+        files(file.kind).filter { $0.annotations.labels[FileRevisions.ownerLabel] == file.id }
+    }
+
+    /// The revisions that no service has, goes back to in a rollback, or still has a task with.
+    func unusedRevisions(of file: ClusterFile) -> [ClusterFile] {
+        let all = revisions(of: file)
+        if all.isEmpty { return [] }
+        let specs =
+            allServices.flatMap { [$0.spec.task, $0.previousSpec?.task] }
+            + allTasks.filter(\.isLive).map(\.template.value.spec)
+        let used = Set(specs.flatMap { $0?.fileIDs ?? [] })
+        return all.filter { !used.contains($0.id) }
+    }
+
+    /// The spec with the current revisions in place of the user's files.
+    func pinned(_ spec: TaskSpec) -> TaskSpec {
+        spec.replacingFiles { kind, id in
+            file(kind, id: id).map(current).flatMap { $0.id == id ? nil : $0 }
+        }
+    }
+
+    /// The spec as its user wrote it.
+    func shown(_ spec: TaskSpec) -> TaskSpec {
+        var spec = spec.replacingFiles { kind, id in
+            file(kind, id: id)?.annotations.labels[FileRevisions.ownerLabel].flatMap {
+                file(kind, id: $0)
+            }
+        }
+        if var container = spec.container, container.labels[ServiceLabel.taskDevices] != nil {
+            container.labels[ServiceLabel.taskDevices] = nil
+            spec.runtime = .container(container)
+        }
+        return spec
+    }
+
+    func shown(_ spec: ServiceSpec) -> ServiceSpec {
+        var spec = spec
+        spec.task = shown(spec.task)
+        spec.annotations.labels[ServiceLabel.zoneRule] = nil
+        return spec
+    }
+}
+
+extension TaskSpec {
+    var fileIDs: [String] {
+        (container?.secrets.map(\.id) ?? []) + (container?.configs.map(\.id) ?? [])
+    }
+
+    fileprivate func replacingFiles(
+        by other: (ClusterFile.Kind, String) -> ClusterFile?
+    ) -> TaskSpec {
+        guard var container, !container.secrets.isEmpty || !container.configs.isEmpty else {
+            return self
+        }
+        for place in container.secrets.indices {
+            guard let new = other(.secret, container.secrets[place].id) else { continue }
+            (container.secrets[place].id, container.secrets[place].name) = (
+                new.id, new.annotations.name
+            )
+        }
+        for place in container.configs.indices {
+            guard let new = other(.config, container.configs[place].id) else { continue }
+            (container.configs[place].id, container.configs[place].name) = (
+                new.id, new.annotations.name
+            )
+        }
+        var spec = self
+        spec.runtime = .container(container)
+        return spec
+    }
+}

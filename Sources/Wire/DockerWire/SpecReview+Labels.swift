@@ -1,0 +1,185 @@
+import SwarmCore
+
+/// The labels of `ServiceLabel`.
+extension SpecReview {
+    private static let serviceLabels = [
+        ServiceLabel.schedule, ServiceLabel.zone, ServiceLabel.after, ServiceLabel.devices,
+        ContainerLabel.socket, "waggle.rebalance", "waggle.strategy",
+    ]
+    private static let containerLabels = [ServiceLabel.devices, ContainerLabel.socket]
+
+    /// Checks the labels, and adds the hidden ones that follow from them.
+    func settleLabels(of spec: inout ServiceSpec) throws(DockerFault) {
+        spec.annotations.labels[ServiceLabel.zoneRule] = try zoneRule(of: spec)
+        try checkOrder(spec.annotations)
+        try checkPorts(of: spec)
+        guard var container = spec.task.container else { return }
+        container.labels[ServiceLabel.taskDevices] = spec.annotations.labels[ServiceLabel.devices]
+        spec.task.runtime = .container(container)
+        guard let list = container.deviceList else { return }
+        if DeviceMapping.all(in: list) == nil {
+            throw Self.invalid(
+                ServiceLabel.devices,
+                "it is no list of devices",
+                example: "/dev/dri,/dev/ttyUSB0:/dev/zigbee"
+            )
+        }
+        try checkVersions(of: state.managers, for: ServiceLabel.devices)
+    }
+
+    static func invalid(_ label: String, _ why: String, example: String) -> DockerFault {
+        DockerFault(
+            400,
+            "invalid label \(label.prefix(64)): \(why); for example \(label.prefix(64))=\(example)"
+        )
+    }
+
+    /// Refuses a label while one of the nodes that have to obey it is older.
+    func checkVersions(of nodes: [Node], for label: String) throws(DockerFault) {
+        guard
+            let older = nodes.first(where: {
+                $0.id != node.id && $0.description != nil && $0.level < .labels
+            })
+        else { return }
+        throw DockerFault(
+            409,
+            "cannot use the label \(label): upgrade Waggle on \(older.hostname) first, or remove that node"
+        )
+    }
+
+    private func zoneRule(of spec: ServiceSpec) throws(DockerFault) -> String? {
+        let (labels, example) = (spec.annotations.labels, "\"0 3 * * *\"")
+        guard let text = labels[ServiceLabel.schedule] else { return nil }
+        guard spec.mode?.isJob == true else {
+            throw DockerFault(
+                400,
+                "the label \(ServiceLabel.schedule) needs a job; add --mode replicated-job, or deploy: {mode: replicated-job}"
+            )
+        }
+        do {
+            _ = try Schedule(text)
+        } catch {
+            throw Self.invalid(ServiceLabel.schedule, "\(error)", example: example)
+        }
+        try checkVersions(of: state.managers, for: ServiceLabel.schedule)
+        guard let zone = labels[ServiceLabel.zone], zone != "UTC" else { return nil }
+        guard let rule = node.zoneRule(zone), TimeZoneRule(rule) != nil else {
+            throw Self.invalid(
+                ServiceLabel.zone,
+                "this manager's tzdata has no such zone",
+                example: "Europe/Berlin"
+            )
+        }
+        return rule
+    }
+
+    private func checkOrder(_ annotations: Annotations) throws(DockerFault) {
+        guard annotations.labels[ServiceLabel.after] != nil else { return }
+        let names = annotations.dependencies
+        let isValid = names.allSatisfy { name in
+            (1...63).contains(name.utf8.count)
+                && name.allSatisfy {
+                    $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0))
+                }
+        }
+        guard isValid, (1...64).contains(names.count) else {
+            throw Self.invalid(
+                ServiceLabel.after,
+                "it is no list of services",
+                example: "db,migrate"
+            )
+        }
+        if let cycle = state.cycle(through: annotations) {
+            let why = "the service would wait for itself (\(cycle.joined(separator: " after ")))"
+            throw Self.invalid(ServiceLabel.after, why, example: "db,migrate")
+        }
+        try checkVersions(of: state.managers, for: ServiceLabel.after)
+    }
+
+    /// A label that is meant to close a port must never be ignored.
+    private func checkPorts(of spec: ServiceSpec) throws(DockerFault) {
+        let example = "waggle.publish.5432=127.0.0.1,10.9.0.0/16"
+        if let key = spec.task.container?.labels.entries.map(\.key).first(
+            where: Self.resemblesPublish
+        ) {
+            throw DockerFault(
+                400,
+                "the label \(key.prefix(64)) is on the container; put it under deploy: labels, for example \(example)"
+            )
+        }
+        for entry in spec.annotations.labels.entries where Self.resemblesPublish(entry.key) {
+            func invalid(_ why: String) -> DockerFault {
+                DockerFault(
+                    400,
+                    "invalid label \(entry.key.prefix(64)): \(why); for example \(example)"
+                )
+            }
+            let named = spec.ports.filter {
+                entry.key == ServiceLabel.publishPrefix + "\($0.published)" && $0.published != 0
+            }
+            guard !named.isEmpty else { throw invalid("it names no published port of the service") }
+            guard PortLimit.blocks(in: entry.value) != nil else {
+                throw invalid("it is no list of addresses and subnets")
+            }
+            if named.contains(where: { $0.mode == .host }),
+                spec.attachments.contains(where: { network(of: $0)?.spec.isOverlay == false })
+            {
+                throw invalid("the engine opens this port; use only overlay networks")
+            }
+            try checkVersions(of: state.allNodes, for: entry.key)
+        }
+    }
+
+    private static func resemblesPublish(_ key: String) -> Bool {
+        let stem = String(
+            key.lowercased().prefix { !$0.isNumber }.dropLast(
+                key.contains(where: \.isNumber) ? 1 : 0
+            )
+        )
+        return key.lowercased().hasPrefix("waggle.publish")
+            || stem == "waggle.publish"
+            || Spelling.nearest(to: stem, among: ["waggle.publish"]) != nil
+    }
+
+    /// Warnings about labels that begin with `waggle.` and have no effect.
+    func unknownLabels(in spec: ServiceSpec) -> [String] {
+        let own = spec.annotations.labels
+        let hidden = [ServiceLabel.zoneRule, ServiceLabel.taskDevices]
+        let misplaced = (spec.task.container?.labels ?? Labels()).unknown(
+            besides: Self.containerLabels + hidden
+        )
+        let isAlone = own[ServiceLabel.zone] != nil && own[ServiceLabel.schedule] == nil
+        return own.unknown(besides: Self.serviceLabels + hidden).filter {
+            !$0.hasPrefix(ServiceLabel.publishPrefix)
+        }
+        .map { Self.warning(for: $0, among: Self.serviceLabels) }
+            + misplaced.map { key in
+                Self.serviceLabels.contains(key)
+                    ? "the label \(key) has no effect on a container; put it under deploy: labels"
+                    : Self.warning(for: key, among: Self.serviceLabels)
+            }
+            + (isAlone
+                ? ["the label \(ServiceLabel.zone) has no effect without \(ServiceLabel.schedule)"]
+                : [])
+    }
+
+    static func warning(for key: String, among known: [String]) -> String {
+        let near =
+            Spelling.nearest(to: key, among: known)
+            ?? known.max { $0.commonPrefixCount(key) < $1.commonPrefixCount(key) }
+        return
+            "the label \(key.prefix(64)) is not known and has no effect; the nearest is \(near ?? "none")"
+    }
+}
+
+extension Labels {
+    fileprivate func unknown(besides known: [String]) -> [String] {
+        entries.map(\.key).filter { $0.hasPrefix("waggle.") && !known.contains($0) }
+    }
+}
+
+extension String {
+    fileprivate func commonPrefixCount(_ other: String) -> Int {
+        Array(zip(self, other).prefix { $0 == $1 }).count
+    }
+}
