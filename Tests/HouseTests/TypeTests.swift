@@ -10,6 +10,7 @@ struct TypeTests {
             "StatusReport", "TableObservations", "NetworkDB.Counts",
         ],
         "a list of settings, each read by itself": [
+            "Configuration",
             "CompactRules", "GossipSettings", "MembershipRules", "RaftNodeSettings", "RaftRules",
             "Serf.Rules", "NetworkDB.Rules",
         ],

@@ -48,8 +48,8 @@ extension Assignment {
     /// The addresses to which services have limited ports, by the ports' numbers.
     package var portLimits: [UInt16: [CIDR]] {
         var all: [UInt16: [CIDR]] = [:]
-        // Unordered: not these, which are in the order of their ids.
         for (_, service) in services {
+            // Unordered: the result is a dictionary.
             for limit in service.limits { all[UInt16(clamping: limit.port)] = limit.blocks }
         }
         return all
@@ -72,6 +72,7 @@ extension Assignment {
 
     private func byAddress<Value>(_ value: (NodePeer) -> Value?) -> [IPv4Address: Value] {
         var all: [IPv4Address: Value] = [:]
+        // Unordered: the result is a dictionary.
         for (address, peer) in peers {
             if let address = IPv4Address(address) { all[address] = value(peer) }
         }

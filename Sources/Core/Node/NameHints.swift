@@ -20,6 +20,7 @@ package struct NameHints: Sendable {
         guard let state else {
             for (id, names) in assignment.names {
                 let network = assignment.networks[id]?.name ?? "\(id)"
+                // Unordered: not these; it is an array.
                 known += names.services.map {
                     Known(
                         service: $0.id,
@@ -71,6 +72,7 @@ package struct NameHints: Sendable {
             let place = own.isEmpty ? "no network" : "the network \(own.joined(separator: ", "))"
             return [
                 "the service \(far.serviceName) is on \(place), and this container is on "
+                    // Unordered: not these; it is an array.
                     + "\(networks.joined(separator: ", ")); connect both to one network"
             ]
         }

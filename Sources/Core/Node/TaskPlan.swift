@@ -127,6 +127,7 @@ package struct TaskPlan: Sendable {
             )
         }
         container.engineNetworks = engineNetworks
+        // Unordered: the result is a dictionary.
         for port in ports where port.mode == .host && !hostPorts.isEmpty {
             container.hostPorts[port.onNode] = UInt16(clamping: port.target)
         }

@@ -38,6 +38,7 @@ package struct ContainerList: Sendable {
         pauses: [JSONValue],
         exposed: [String: [String]]
     ) -> JSONValue {
+        // Unordered: the result is a dictionary.
         let keys = pauses.flatMap { pause in
             let names = pause["Names"].texts.map { String($0.dropFirst()) }
             return (names + [pause["Id"]?.stringValue ?? ""]).map { ($0, pause) }

@@ -10,7 +10,7 @@ extension DockerCall {
         case ("POST", "create", _, 1): return try createService()
         case ("GET", let name?, _, 1):
             let insertsDefaults = try request.strictFlag("insertDefaults")
-            let service = shown(try findService(name))
+            let service = state.shown(try findService(name))
             return .reply(.json(service.json(insertsDefaults: insertsDefaults)))
         case ("DELETE", let name?, _, 1):
             try node.checkWriter()
@@ -42,7 +42,7 @@ extension DockerCall {
                 .array(
                     services.map { service in
                         let counts = hasCounts ? TaskCounts(service, in: state) : nil
-                        return shown(service).json(counts: counts)
+                        return state.shown(service).json(counts: counts)
                     }
                 )
             )
@@ -163,40 +163,5 @@ enum GeneratedName {
             second[Int(sum / UInt64(first.count) % UInt64(second.count))]
         )
         return "\(words.0)-\(words.1)-\(id.suffix(4))"
-    }
-}
-
-extension DockerCall {
-    /// The service with its virtual address on the ingress network first, as Docker shows it.
-    fileprivate func shown(_ service: Service) -> Service {
-        var service = service
-        // A paused update is the only state at which `docker` stops to wait for a job.
-        if let task = state.failedTask(ofJob: service) {
-            var status = UpdateStatus()
-            (status.state, status.startedAt) = (.paused, service.meta.updatedAt)
-            status.message = "the job has failed and is not restarted: \(task.status.error)"
-            service.updateStatus = status
-        }
-        if let job = ScheduledJob(service, in: state), !job.isRunning, !job.hasFailed {
-            // Otherwise `docker service create` would wait for the first run.
-            var status = UpdateStatus()
-            (status.state, status.message) = (.completed, "waiting for the next scheduled run")
-            (status.startedAt, status.completedAt) = (
-                service.meta.updatedAt, service.meta.updatedAt
-            )
-            service.updateStatus = status
-        } else if service.updateStatus?.state == .updating,
-            let obstacle = state.obstacle(to: service)
-        {
-            service.updateStatus?.message = obstacle
-        }
-        service.spec = state.shown(service.spec)
-        service.previousSpec = service.previousSpec.map(state.shown)
-        let all = service.endpoint?.virtualIPs ?? []
-        let ingress = all.filter { state.network($0.network)?.spec.isIngress ?? false }
-        if !ingress.isEmpty {
-            service.endpoint?.virtualIPs = ingress + all.filter { !ingress.contains($0) }
-        }
-        return service
     }
 }

@@ -19,7 +19,7 @@ extension SpecReview {
         } catch {
             return "\(error)"
         }
-        let hidden = Set(container.secrets.map(\.id)).sorted()
+        let hidden: [(String, [UInt8])] = Set(container.secrets.map(\.id)).sorted()
             .compactMap { SecretID($0).flatMap { state.secret($0) }?.spec }
             .filter { $0.templating != nil }.map { ("secret \($0.annotations.name)", $0.data) }
         let configs = Set(container.configs.map(\.id)).sorted()

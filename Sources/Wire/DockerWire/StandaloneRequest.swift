@@ -65,7 +65,7 @@ package struct StandaloneRequest: Sendable {
             ],
         ]
         for key in ["Hostname", "Domainname"] { pause[key] = body[key] }
-        let names = Set(exposed).union(body["ExposedPorts"].keys).sorted()
+        let names: [String] = Set(exposed).union(body["ExposedPorts"].keys).sorted()
         pause["ExposedPorts"] = .object(names.map { JSONMember($0, [:]) })
         return pause
     }

@@ -55,9 +55,9 @@ package struct Diagnosis: Sendable {
     }
 
     private func names(_ places: some Sequence<Int>) -> String {
-        let all = Set(places).sorted().map { nodes[$0].name }
-        return all.prefix(5).joined(separator: ", ")
-            + (all.count > 5 ? " and \(all.count - 5) more" : "")
+        let list: [String] = Set(places).sorted().map { nodes[$0].name }
+        return list.prefix(5).joined(separator: ", ")
+            + (list.count > 5 ? " and \(list.count - 5) more" : "")
     }
 
     private mutating func add(_ place: Int, _ check: Finding.Check, _ problem: String, fix: String)

@@ -410,7 +410,7 @@ package struct Work: ~Copyable, Engine {
         // No node can confirm that a client has used the address that it has just resolved.
         let isBalanced = runs[id]?.task?.template.value.endpoint.mode != .dnsrr
         let wait = isConfirmed && isBalanced ? 0 : rules.drainMilliseconds
-        let settled = now.advanced(milliseconds: rules.settleMilliseconds)
+        let settled = now.advanced(milliseconds: Rules.settleMilliseconds)
         runs[id]?.attempts.notBefore = max(since.advanced(milliseconds: wait), settled)
         changed.append(id)
     }

@@ -17,7 +17,7 @@ extension Work {
         /// Whether the driver gets these confirmations.
         package var confirmsDrains = false
         /// The wait after them, in which the task accepts the connections that were on their way.
-        package var settleMilliseconds: UInt64 = 100
+        static let settleMilliseconds: UInt64 = 100
         /// The wait without them: for older nodes, and for clients that have just resolved a task.
         package var drainMilliseconds: UInt64 = 1_000
         /// Time after which a task's end is reported although its interfaces are not removed yet.

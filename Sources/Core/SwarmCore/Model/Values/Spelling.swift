@@ -1,10 +1,10 @@
 /// Finds what a user may have meant.
 package enum Spelling {
     /// The name that is at most two letters away, or one for a short text; nil if there is none.
-    package static func nearest(to text: String, among names: [String]) -> String? {
+    package static func nearest(to text: String, among candidates: [String]) -> String? {
         let own = Array(text.lowercased().utf8)
         let limit = own.count > 4 ? 2 : 1
-        return names.lazy.filter { abs($0.utf8.count - own.count) <= limit && $0 != text }
+        return candidates.lazy.filter { abs($0.utf8.count - own.count) <= limit && $0 != text }
             .map { (distance: distance(own, Array($0.lowercased().utf8)), name: $0) }
             .filter { $0.distance <= limit }.min { $0 < $1 }?.name
     }
