@@ -5,10 +5,13 @@ declare images root waggle work
 declare -a daemons engines
 
 on() { docker -H "unix://$work/$1/waggle.sock" "${@:2}"; }
+waggle_on() { WAGGLE_SOCKET=$work/$1/waggle.sock "$waggle" "${@:2}"; }
+# Runs a command in a node's network namespace.
+at() { nsenter "--net=/run/netns/node$1" "${@:2}"; }
 
 start_daemon() {
     WAGGLE_ENGINE_SOCKET=$work/$1/engine/engine.sock WAGGLE_API_SOCKET=$work/$1/waggle.sock \
-        WAGGLE_STATE_DIRECTORY=$work/$1/state RUNTIME_DIRECTORY=/run/waggle$1 \
+        WAGGLE_STATE_DIRECTORY=/run/state$1 RUNTIME_DIRECTORY=/run/waggle$1 \
         nsenter "--net=/run/netns/node$1" "$waggle" daemon --name "node$1" &>> "$work/$1/log" &
     daemons[$1]=$!
     eventually "Waggle runs on node$1" on "$1" ps
@@ -24,9 +27,11 @@ start_nodes() {
     echo "{\"cliPluginsExtraDirs\": [\"$root/.build-tools/bin\"]}" > "$work/config.json"
     export DOCKER_HOST=unix://$work/1/waggle.sock DOCKER_CONFIG=$work
     for n in 1 2; do
-        mkdir "$work/$n"
-        # The engine runs until its standard input ends.
-        "$root/fixtures/docker/engine" "node$n" "$work/$n/engine" networks < <(tail -f --pid $$ /dev/null) &> "$work/$n/ready" &
+        mkdir "$work/$n" "/run/state$n"
+        mount -t tmpfs -o size=64m,mode=700 state "/run/state$n"
+        # The engine takes `stop` and `start` from this file, and runs until its standard input ends.
+        touch "$work/$n/orders"
+        "$root/fixtures/docker/engine" "node$n" "$work/$n/engine" networks < <(tail -f --pid $$ "$work/$n/orders") &> "$work/$n/ready" &
         engines[n]=$!
         eventually "dockerd runs on node$n" grep -q ready "$work/$n/ready"
         ip link add "port$n" up master lan type veth peer name eth0 netns "node$n"
@@ -40,7 +45,7 @@ start_nodes() {
 stop_nodes() {
     local n
     for n in "${!daemons[@]}"; do kill_daemon "$n"; done
-    for n in "${!engines[@]}"; do kill "${engines[n]}" && wait "${engines[n]}" || true; done
+    for n in "${!engines[@]}"; do { kill "${engines[n]}" && wait "${engines[n]}"; } || true; done
     rm -rf "$work"
 }
 
@@ -88,3 +93,13 @@ prints() {
 }
 
 get() { curl --noproxy '*' -fsS -m 3 "$@"; }
+
+not() { ! "$@"; }
+
+# Whether a command fails with a message that matches: refuses PATTERN COMMAND...
+refuses() {
+    local text
+    text=$("${@:2}" 2>&1) && return 1
+    echo "$text"
+    grep -qE "$1" <<< "$text"
+}

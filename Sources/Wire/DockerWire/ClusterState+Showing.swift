@@ -1,0 +1,36 @@
+import SwarmCore
+
+extension ClusterState {
+    /// The service as its user wrote it, with its virtual address on the ingress network first.
+    func shown(_ service: Service) -> Service {
+        var service = service
+        // A paused update is the only state at which `docker` stops to wait for a job.
+        if let task = failedTask(ofJob: service) {
+            var status = UpdateStatus()
+            (status.state, status.startedAt) = (.paused, service.meta.updatedAt)
+            status.message = "the job has failed and is not restarted: \(task.status.error)"
+            service.updateStatus = status
+        }
+        if let job = ScheduledJob(service, in: self), !job.isRunning, !job.hasFailed {
+            // Otherwise `docker service create` would wait for the first run.
+            var status = UpdateStatus()
+            (status.state, status.message) = (.completed, "waiting for the next scheduled run")
+            (status.startedAt, status.completedAt) = (
+                service.meta.updatedAt, service.meta.updatedAt
+            )
+            service.updateStatus = status
+        } else if service.updateStatus?.state == .updating,
+            let why = obstacle(to: service)
+        {
+            service.updateStatus?.message = why
+        }
+        service.spec = shown(service.spec)
+        service.previousSpec = service.previousSpec.map(shown)
+        let all = service.endpoint?.virtualIPs ?? []
+        let ingress = all.filter { network($0.network)?.spec.isIngress ?? false }
+        if !ingress.isEmpty {
+            service.endpoint?.virtualIPs = ingress + all.filter { !ingress.contains($0) }
+        }
+        return service
+    }
+}

@@ -1,0 +1,27 @@
+import Foundation
+import Harness
+import Testing
+
+/// The scenarios of `make test-stacks` that need no other image than busybox.
+@Suite(
+    "Scenarios on two nodes",
+    Requirement.namespaces,
+    Requirement.tools("dockerd", "docker", "busybox", "curl", "jq", "dig", "wg", "wireguard-go"),
+    .timeLimit(.minutes(15))
+)
+struct SwarmScenarioTests {
+    private func run(_ scenario: String) async throws {
+        let script = Repository.root.appending(path: "Tests/Scripts/stacks/run").path
+        let outcome = try await Harness.run([script, Executable.path, scenario], seconds: 850)
+        #expect(outcome.status == 0, "\(outcome.output.drop { $0 != "F" })")
+        for line in outcome.output.split(separator: "\n") where line.hasPrefix("figure: ") {
+            figure(String(line.dropFirst(8)))
+        }
+    }
+
+    @Test("doctor names each planted fault and no other")
+    func doctor() async throws { try await run("doctor") }
+
+    @Test("a stack uses everything that Waggle adds to Docker")
+    func beyond() async throws { try await run("beyond") }
+}

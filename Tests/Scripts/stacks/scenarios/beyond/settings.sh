@@ -1,0 +1,2 @@
+# shellcheck shell=bash
+export WAGGLE_ENGINE_DEVICES=/dev/fuse
