@@ -70,7 +70,9 @@ extension Journal where Disk: ~Copyable {
             count: place.bytes.count,
             into: &bytes
         )
-        return (Array(head.prefix(headCount)), Array(bytes.prefix(count)))
+        head.removeLast(head.count - headCount)
+        bytes.removeLast(bytes.count - count)
+        return (head, bytes)
     }
 
     private func entries(
@@ -92,17 +94,15 @@ extension Journal where Disk: ~Copyable {
             while start < batch.range.upperBound, let frame = reader.frame(at: start, in: span) {
                 start = frame.end
                 if frame.kind != .entry { continue }
-                var (entry, key) = frame.entry(in: span)
-                guard entry.index >= place.firstIndex, entry.index <= place.lastIndex else {
-                    continue
+                let index = frame.position(in: span).index
+                guard index >= place.firstIndex, index <= place.lastIndex else { continue }
+                if !frame.flags.contains(.sealed) {
+                    entries.append(frame.entry(in: span).entry)
+                } else if let entry = cipher?.open(frame, in: span) {
+                    entries.append(entry)
+                } else {
+                    throw .sealed(index, key: frame.key(in: span))
                 }
-                if frame.flags.contains(.sealed) {
-                    let additional = BatchWriter.additional(entry, key: key)
-                    let plain = cipher?.open(entry.payload, key: key, additional: additional)
-                    guard let plain else { throw .sealed(entry.index, key: key) }
-                    entry.payload = plain
-                }
-                entries.append(entry)
             }
         }
         return entries

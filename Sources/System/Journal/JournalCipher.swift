@@ -52,14 +52,32 @@ package struct JournalCipher: Sendable {
         key number: UInt32,
         additional: [UInt8]
     ) -> [UInt8]? {
+        open(sealed.span, key: number, additional: additional.span)
+    }
+
+    /// Decrypts an entry where it is in a segment's bytes, without a copy of the ciphertext.
+    mutating func open(_ frame: FrameView, in span: Span<UInt8>) -> JournalEntry? {
+        let (sealed, fields) = (
+            span.extracting(frame.entryPayload), span.extracting(frame.entryFields)
+        )
+        guard let plain = open(sealed, key: frame.key(in: span), additional: fields) else {
+            return nil
+        }
+        return frame.entry(in: span, with: plain)
+    }
+
+    private mutating func open(
+        _ sealed: Span<UInt8>,
+        key number: UInt32,
+        additional: Span<UInt8>
+    ) -> [UInt8]? {
         guard let place = keys.firstIndex(where: { $0.number == number }),
             sealed.count >= JournalFormat.sealingBytes
         else { return nil }
-        let bytes = sealed.span
         return keys[place].cipher.open(
-            bytes.extracting(JournalFormat.nonceBytes..<bytes.count),
-            nonce: bytes.extracting(0..<JournalFormat.nonceBytes),
-            additional: additional.span
+            sealed.extracting(JournalFormat.nonceBytes..<sealed.count),
+            nonce: sealed.extracting(0..<JournalFormat.nonceBytes),
+            additional: additional
         )
     }
 }

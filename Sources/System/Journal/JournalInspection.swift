@@ -188,15 +188,11 @@ extension JournalInspection {
         _ span: Span<UInt8>,
         _ cipher: inout JournalCipher?
     ) -> JournalItem {
-        var (entry, key) = frame.entry(in: span)
+        let (entry, key) = frame.entry(in: span)
         guard frame.flags.contains(.sealed) else {
             return .entry(entry, isSealed: false, key: 0)
         }
-        let additional = BatchWriter.additional(entry, key: key)
-        guard let plain = cipher?.open(entry.payload, key: key, additional: additional) else {
-            return .entry(entry, isSealed: true, key: key)
-        }
-        entry.payload = plain
-        return .entry(entry, isSealed: false, key: key)
+        let plain = cipher?.open(frame, in: span)
+        return .entry(plain ?? entry, isSealed: plain == nil, key: key)
     }
 }

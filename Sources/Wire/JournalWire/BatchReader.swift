@@ -151,7 +151,7 @@ package struct BatchReader: Sendable {
 
 extension FrameView {
     /// The term and index of an entry or snapshot mark.
-    func position(in span: Span<UInt8>) -> (term: UInt64, index: UInt64) {
+    package func position(in span: Span<UInt8>) -> (term: UInt64, index: UInt64) {
         let start = payload.lowerBound
         return kind == .entry
             ? (span.number64(at: start), span.number64(at: start + 8))
@@ -160,12 +160,25 @@ extension FrameView {
 
     /// An entry with its payload as stored; `key` is 0 when the payload is not encrypted.
     package func entry(in span: Span<UInt8>) -> (entry: JournalEntry, key: UInt32) {
+        (entry(in: span, with: span.copy(entryPayload)), key(in: span))
+    }
+
+    /// An entry with another payload, such as the decrypted one.
+    package func entry(in span: Span<UInt8>, with bytes: [UInt8]) -> JournalEntry {
         let (term, index) = position(in: span)
-        let start = payload.lowerBound
-        let kind = UInt8(truncatingIfNeeded: span.number32(at: start + 16))
-        let bytes = span.copy(start + JournalFormat.entryBytes..<payload.upperBound)
-        let entry = JournalEntry(term: term, index: index, kind: kind, payload: bytes)
-        return (entry, span.number32(at: start + 20))
+        let kind = UInt8(truncatingIfNeeded: span.number32(at: payload.lowerBound + 16))
+        return JournalEntry(term: term, index: index, kind: kind, payload: bytes)
+    }
+
+    /// The number of the key that has encrypted an entry.
+    package func key(in span: Span<UInt8>) -> UInt32 { span.number32(at: payload.lowerBound + 20) }
+
+    /// The range of an entry's fields, which its encryption authenticates.
+    package var entryFields: Range<Int> { payload.lowerBound..<entryPayload.lowerBound }
+
+    /// The range of an entry's own payload.
+    package var entryPayload: Range<Int> {
+        payload.lowerBound + JournalFormat.entryBytes..<payload.upperBound
     }
 
     package func hardState(in span: Span<UInt8>) -> JournalHardState {

@@ -46,6 +46,7 @@ package struct BatchWriter: Sendable {
     /// another entry.
     package static func additional(_ entry: JournalEntry, key: UInt32) -> [UInt8] {
         var out: [UInt8] = []
+        out.reserveCapacity(JournalFormat.entryBytes)
         fields(of: entry, key: key, to: &out)
         return out
     }
