@@ -11,6 +11,7 @@ final class DockerField {
     private let folder: URL
     private let daemon: Process
     private let client: String
+    private var upstream: Process?
     private(set) var resolver: Peer?
 
     /// Starts everything without touching the host's network, images or containers.
@@ -29,8 +30,11 @@ final class DockerField {
                 withIntermediateDirectories: true
             )
         }
+        let resolvConf = folder.appendingPathComponent("resolv.conf")
+        try "nameserver 127.0.0.1\n".write(to: resolvConf, atomically: true, encoding: .utf8)
         let script =
-            "ip link set lo up && mount -t tmpfs waggle-bench /run && mkdir /run/docker && "
+            "ip link set lo up && mount --bind \(resolvConf.path) /etc/resolv.conf && "
+            + "mount -t tmpfs waggle-bench /run && mkdir /run/docker && "
             + "exec \(needed[0]) --data-root \(folder.path)/data --exec-root \(folder.path)/exec "
             + "--host unix://\(folder.path)/sock --pidfile \(folder.path)/pid "
             + "--storage-driver vfs --bridge none > \(folder.path)/log 2>&1"
@@ -48,7 +52,17 @@ final class DockerField {
         }
     }
 
+    /// Starts the upstream that dockerd asks, in its namespace; its answers cannot be cached.
+    func startUpstream() throws {
+        let entering = [
+            Peer.path(of: "nsenter") ?? "nsenter", "-n", "-t", "\(daemon.processIdentifier)",
+        ]
+        let command = ["\(NameServerBenchmarks.programs)/CUpstream", "53", "0", "0", "0"]
+        upstream = try Peer.launch(entering + command, on: .load)
+    }
+
     func stop() {
+        upstream?.terminate()
         if daemon.isRunning {
             let containers = (try? docker("ps", "-aq")) ?? ""
             let names = containers.split(separator: "\n").map { String($0) }
@@ -56,6 +70,7 @@ final class DockerField {
             daemon.terminate()
             daemon.waitUntilExit()
         }
+        try? FileManager.default.removeItem(at: folder)
     }
 
     private static func shell(_ name: String) -> String? {

@@ -16,11 +16,29 @@ extension Field {
 
     /// Starts the installed ones and prints a line for each missing one.
     func startRivals() throws -> [Peer] {
-        let rivals: [(String, (String) throws -> Peer?)] = [
-            ("knotd", startKnot), ("nsd", startNSD), ("dnsmasq", startDnsmasq),
-            ("unbound", startUnbound),
-        ]
-        return try rivals.compactMap { name, start in
+        try start([
+            ("knotd", startKnot), ("nsd", startNSD), ("dnsmasq", { try self.startDnsmasq($0) }),
+            ("unbound", { try self.startUnbound($0) }),
+        ])
+    }
+
+    /// Starts those that can forward, with their default of a random port for each query.
+    func startForwarders(upstream: UInt16) throws -> [Peer] {
+        let zone = """
+              do-not-query-localhost: no
+            forward-zone:
+              name: "."
+              forward-addr: 127.0.0.1@\(upstream)
+
+            """
+        return try start([
+            ("dnsmasq", { try self.startDnsmasq($0, ["--server=127.0.0.1#\(upstream)"]) }),
+            ("unbound", { try self.startUnbound($0, zone) }),
+        ])
+    }
+
+    private func start(_ rivals: [(String, (String) throws -> Peer?)]) throws -> [Peer] {
+        try rivals.compactMap { name, start in
             guard let program = Peer.path(of: name) else {
                 print("\(name) is not here: left out (`make bench` as root installs it)")
                 return nil
@@ -85,7 +103,7 @@ extension Field {
         return try start("nsd", [program, "-d", "-c", configuration], place)
     }
 
-    private func startDnsmasq(_ program: String) throws -> Peer? {
+    private func startDnsmasq(_ program: String, _ flags: [String] = []) throws -> Peer? {
         let place = Peer.Place(port: takePort())
         let lines = ["\(Self.oneAddress) one.bench"] + Self.threeAddresses.map { "\($0) web.bench" }
         let hosts = try write("dnsmasq.hosts", lines.joined(separator: "\n") + "\n")
@@ -100,12 +118,12 @@ extension Field {
                 "--addn-hosts=\(hosts)", "--no-resolv", "--port=\(place.port)",
                 "--listen-address=127.0.0.1", "--bind-interfaces", "--local-ttl=5", "--user=root",
                 "--pid-file=\(folder.path)/dnsmasq.pid", "--log-facility=/dev/null",
-            ],
+            ] + flags,
             place
         )
     }
 
-    private func startUnbound(_ program: String) throws -> Peer? {
+    private func startUnbound(_ program: String, _ more: String = "") throws -> Peer? {
         let place = Peer.Place(port: takePort())
         let records =
             ["one.bench. 5 IN A \(Self.oneAddress)"]
@@ -128,7 +146,7 @@ extension Field {
               local-zone: "bench." static
 
             """ + records.map { "  local-data: \"\($0)\"\n" }.joined()
-                + "remote-control:\n  control-enable: no\n"
+                + more + "remote-control:\n  control-enable: no\n"
         )
         return try start("unbound", [program, "-d", "-c", configuration], place)
     }

@@ -260,8 +260,39 @@ final class Run {
                 ceiling: 4
             )
         }
+        try forwarders(ours, fleeting, names)
         try refusals(ours, fleeting)
         for peer in [lasting, fleeting, keeping, ours, shared, fresh] { peer.stop() }
+    }
+
+    /// Uncached names, compared with the forwarders that users run.
+    private func forwarders(_ ours: Peer, _ upstream: Peer, _ names: Questions) throws {
+        let started = try field.startForwarders(upstream: upstream.place.port)
+        defer { for peer in started { peer.stop() } }
+        let docker = try? DockerField(in: field.folder)
+        defer { docker?.stop() }
+        try docker?.startUpstream()
+        let rivals = started + [docker?.resolver].compactMap { $0 }
+        let entries = ([ours] + rivals).map { Entry($0, names) }
+        let asked = try measure(
+            "forwarded A, 4 at once, 2,000/s",
+            Self.load(burst: 4, rate: 2000),
+            entries
+        )
+        let turns = try measure(
+            "forwarded A, one after the other",
+            Self.load(burst: 1, rate: 0),
+            [Entry(upstream, names)] + entries
+        )
+        for name in rivals.map(\.name) {
+            hold("\(asked.title): CPU over \(name)'s", asked.cpu(name), goal: 1, ceiling: 1.8)
+            hold(
+                "\(turns.title): added latency over \(name)'s",
+                turns.added(ours.name, over: upstream.name, than: name),
+                goal: 1,
+                ceiling: 1.8
+            )
+        }
     }
 
     /// The cost of an upstream that answers with only a header and an error, compared with a

@@ -240,6 +240,9 @@ struct UpstreamClient: ~Copyable {
 
     // MARK: Sockets
 
+    /// The open attempt with this token; its socket stays open while the result is kept.
+    func socket(_ token: UInt64) -> AttemptSocket? { sockets[token & ~Worker.attemptBit] }
+
     /// Handles events of an attempt's socket.
     mutating func ready(
         token: UInt64,
@@ -247,8 +250,8 @@ struct UpstreamClient: ~Copyable {
         poller: borrowing Poller,
         at now: Moment
     ) -> [Delivery] {
-        let number = token & ~Worker.attemptBit
-        guard let socket = sockets[number] else { return [] }
+        guard let socket = socket(token) else { return [] }
+        let number = socket.attempt.number
         do throws(SystemError) {
             if ready.isWritable, try socket.write() {
                 try poller.change(socket.descriptor.raw, token: token, to: .read)

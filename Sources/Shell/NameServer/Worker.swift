@@ -163,10 +163,13 @@ struct Worker: ~Copyable {
             takeCommands()
         } else if token & Self.attemptBit != 0 {
             let now = Clock.now()
-            deliver(
-                upstreamClient.ready(token: token, event.ready, poller: poller, at: now),
-                at: now
-            )
+            // The client gets its reply before the socket is closed, which is slow.
+            withExtendedLifetime(upstreamClient.socket(token)) {
+                deliver(
+                    upstreamClient.ready(token: token, event.ready, poller: poller, at: now),
+                    at: now
+                )
+            }
         } else if token & Self.streamBit != 0 {
             serveStream(token, event.ready)
         } else if let socket = sockets[token] {
