@@ -146,7 +146,7 @@ struct ManagersTests {
                     Issue.record("\(answer)")
                     return
                 }
-                #expect(refusal.reason == "the certificate is of another swarm")
+                #expect(refusal.reason == "the certificate belongs to another swarm")
                 #expect(swarm.state.allNodes.count == 1)
             }
         }

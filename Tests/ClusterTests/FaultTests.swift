@@ -22,7 +22,9 @@ struct FaultTests {
             #expect(other.end(1) == 2)
             let reported = other.complaints(1)
             #expect(
-                reported.contains("\(folder)/1: another process has this journal; stop it first")
+                reported.contains(
+                    "\(folder)/1: the journal is in use by another process; stop it first"
+                )
             )
             #expect(cluster.status(1) != nil)
         }
@@ -64,7 +66,7 @@ struct FaultTests {
             #expect(cluster.end(1) == 2)
             let reported = cluster.complaints(1)
             #expect(
-                reported.contains("Permission denied; give the folder to the user"),
+                reported.contains("Permission denied; make the daemon's user the owner"),
                 "\(reported)"
             )
             #expect(reported.contains("\(folder)/1"))

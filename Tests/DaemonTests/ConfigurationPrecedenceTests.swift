@@ -131,7 +131,8 @@ struct ConfigurationPrecedenceTests {
         let two = environment.merging(["WAGGLE_API_SOCKET": "/b.sock"]) { old, _ in old }
         let found = message { () throws(ConfigurationError) in try load(environment: two) }
         #expect(
-            found == "configuration WAGGLE_API_SOCKET: differs from WAGGLE_SOCKET; give one of them"
+            found
+                == "configuration WAGGLE_API_SOCKET: differs from WAGGLE_SOCKET; set only one of them"
         )
     }
 
@@ -140,7 +141,7 @@ struct ConfigurationPrecedenceTests {
         let configuration = try load(environment: [
             "WAGGLE_PORT": "tcp://10.0.0.1:80", "WAGGLER": "",
         ])
-        #expect(configuration.warnings == ["the variable WAGGLE_PORT means nothing to waggle"])
+        #expect(configuration.warnings == ["unknown environment variable WAGGLE_PORT is ignored"])
     }
 
     @Test(
@@ -148,31 +149,31 @@ struct ConfigurationPrecedenceTests {
         arguments: [
             (
                 "WAGGLE_DNS_THREADS", "many",
-                #"dns.threads: found "many"; allowed is a whole number from 1 to 64"#
+                #"dns.threads: found "many"; expected an integer from 1 to 64"#
             ),
             (
                 "WAGGLE_DNS_THREADS", "",
-                #"dns.threads: found ""; allowed is a whole number from 1 to 64"#
+                #"dns.threads: found ""; expected an integer from 1 to 64"#
             ),
             (
                 "WAGGLE_DNS_UPSTREAMS", "10.0.0.1,,10.0.0.2",
-                #"dns.upstreams[1]: found ""; allowed is an address, ADDRESS:PORT or [ADDRESS6]:PORT"#
+                #"dns.upstreams[1]: found ""; expected an address, ADDRESS:PORT or [ADDRESS6]:PORT"#
             ),
             (
                 "WAGGLE_NODE_NAME", "",
-                #"node.name: found ""; allowed is 1 to 253 letters, digits, '-', '_', with dots between labels of at most 63"#
+                #"node.name: found ""; expected 1 to 253 letters, digits, '-', '_', with dots between labels of at most 63"#
             ),
             (
                 "WAGGLE_SOCKET", "w.sock",
-                #"api.socket: found "w.sock"; allowed is an absolute path of at most 107 bytes"#
+                #"api.socket: found "w.sock"; expected an absolute path of at most 107 bytes"#
             ),
             (
                 "WAGGLE_DNS_TREADS", "1",
-                "unknown variable; allowed are WAGGLE_DNS_UPSTREAMS, WAGGLE_DNS_PROFILE, WAGGLE_DNS_TTL_TASK, WAGGLE_DNS_TTL_VIP, WAGGLE_DNS_TTL_NEGATIVE, WAGGLE_DNS_ZONE_FILES, WAGGLE_DNS_FORWARD_LIMIT, WAGGLE_DNS_CACHE_ENTRIES, WAGGLE_DNS_THREADS"
+                "unknown variable; expected one of WAGGLE_DNS_UPSTREAMS, WAGGLE_DNS_PROFILE, WAGGLE_DNS_TTL_TASK, WAGGLE_DNS_TTL_VIP, WAGGLE_DNS_TTL_NEGATIVE, WAGGLE_DNS_ZONE_FILES, WAGGLE_DNS_FORWARD_LIMIT, WAGGLE_DNS_CACHE_ENTRIES, WAGGLE_DNS_THREADS"
             ),
             (
                 "WAGGLE_GOSSIP", "null",
-                "unknown variable; allowed are WAGGLE_GOSSIP_BIND, WAGGLE_GOSSIP_ADVERTISE, WAGGLE_GOSSIP_JOIN, WAGGLE_GOSSIP_PROFILE, WAGGLE_GOSSIP_DELEGATE, WAGGLE_GOSSIP_KEYS"
+                "unknown variable; expected one of WAGGLE_GOSSIP_BIND, WAGGLE_GOSSIP_ADVERTISE, WAGGLE_GOSSIP_JOIN, WAGGLE_GOSSIP_PROFILE, WAGGLE_GOSSIP_DELEGATE, WAGGLE_GOSSIP_KEYS"
             ),
             ("WAGGLE_SANDBOXES", "[]", "unknown variable; no variable is allowed here"),
         ]
@@ -192,7 +193,7 @@ struct ConfigurationPrecedenceTests {
         #expect(
             found == """
                 configuration --log-level: log.level: found "loud"; \
-                allowed is one of trace, debug, info, warning, error
+                expected one of trace, debug, info, warning, error
                 """
         )
     }
@@ -203,7 +204,7 @@ struct ConfigurationPrecedenceTests {
             try load(#"{"dns": 5}"#, environment: ["WAGGLE_DNS_THREADS": "2"])
         }
         #expect(
-            found == "configuration /etc/waggle/waggle.json: dns: found 5; allowed is an object"
+            found == "configuration /etc/waggle/waggle.json: dns: found 5; expected an object"
         )
     }
 }

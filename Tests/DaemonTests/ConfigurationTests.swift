@@ -91,14 +91,14 @@ struct ConfigurationDefaultTests {
         #expect(
             message { () throws(ConfigurationError) in try load(isRoot: false) }
                 == """
-                configuration: stateDirectory: missing; allowed is an absolute path, or \
+                configuration: stateDirectory: missing; expected an absolute path, or \
                 XDG_STATE_HOME or HOME in the environment
                 """
         )
         #expect(
             message { () throws(ConfigurationError) in try load(hostName: "(none)") }
                 == """
-                configuration: node.name: found the host's name "(none)"; allowed is \
+                configuration: node.name: found the host's name "(none)"; expected \
                 1 to 253 letters, digits, '-', '_', with dots between labels of at most 63
                 """
         )
@@ -223,169 +223,169 @@ struct ConfigurationFileTests {
     @Test(
         "an invalid value is refused with file, key and allowed values",
         arguments: [
-            ("[]", "the document", "found a list; allowed is an object"),
+            ("[]", "the document", "found a list; expected an object"),
             (
                 #"{"dsn": {}}"#, "dsn",
-                "unknown key; allowed are node, stateDirectory, api, dns, gossip, cluster, engine, overlay, metrics, log, sandboxes, endpoints, networks"
+                "unknown key; expected one of node, stateDirectory, api, dns, gossip, cluster, engine, overlay, metrics, log, sandboxes, endpoints, networks"
             ),
-            (#"{"node": {"names": "a"}}"#, "node.names", "unknown key; allowed are name"),
-            (#"{"node": "a"}"#, "node", #"found "a"; allowed is an object"#),
-            (#"{"node": null}"#, "node", "found null; allowed is an object"),
+            (#"{"node": {"names": "a"}}"#, "node.names", "unknown key; expected one of name"),
+            (#"{"node": "a"}"#, "node", #"found "a"; expected an object"#),
+            (#"{"node": null}"#, "node", "found null; expected an object"),
             (
                 #"{"node": {"name": "a b"}}"#, "node.name",
-                #"found "a b"; allowed is 1 to 253 letters, digits, '-', '_', with dots between labels of at most 63"#
+                #"found "a b"; expected 1 to 253 letters, digits, '-', '_', with dots between labels of at most 63"#
             ),
             (
                 #"{"stateDirectory": "state"}"#, "stateDirectory",
-                #"found "state"; allowed is an absolute path of at most 4095 bytes"#
+                #"found "state"; expected an absolute path of at most 4095 bytes"#
             ),
             (
                 #"{"api": {"socket": "w.sock"}}"#, "api.socket",
-                #"found "w.sock"; allowed is an absolute path of at most 107 bytes"#
+                #"found "w.sock"; expected an absolute path of at most 107 bytes"#
             ),
             (
                 #"{"api": {"group": 7}}"#, "api.group",
-                "found 7; allowed is the name of a group, or null"
+                "found 7; expected the name of a group, or null"
             ),
             (
                 #"{"dns": {"upstreams": ["ns.example"]}}"#, "dns.upstreams[0]",
-                #"found "ns.example"; allowed is an address, ADDRESS:PORT or [ADDRESS6]:PORT"#
+                #"found "ns.example"; expected an address, ADDRESS:PORT or [ADDRESS6]:PORT"#
             ),
             (
                 #"{"dns": {"upstreams": [{"address": "10.0.0.1", "form": "sandbox"}]}}"#,
-                "dns.upstreams[0].form", "unknown key; allowed are address, from"
+                "dns.upstreams[0].form", "unknown key; expected one of address, from"
             ),
             (
                 #"{"dns": {"upstreams": ["10.0.0.1", "10.0.0.1:53"]}}"#, "dns.upstreams[1]",
-                #"found "10.0.0.1:53" again; allowed is each one once"#
+                #"found "10.0.0.1:53" again; expected no duplicates"#
             ),
             (
                 #"{"dns": {"domains": {"a..b": "10.0.0.1"}}}"#, "dns.domains.a..b",
-                #"found "a..b"; allowed is a domain name as key"#
+                #"found "a..b"; expected a domain name as key"#
             ),
             (
                 #"{"dns": {"domains": {"a": "10.0.0.1", "A.": "10.0.0.1"}}}"#, "dns.domains.A.",
-                #"found "A." again; allowed is each once"#
+                #"found "A." again; expected each once"#
             ),
             (
                 #"{"dns": {"domains": {"a": []}}}"#, "dns.domains.a",
-                "found a list; allowed is a list of one upstream or more"
+                "found a list; expected a list of one upstream or more"
             ),
             (
                 #"{"dns": {"profile": "Moby"}}"#, "dns.profile",
-                #"found "Moby"; allowed is one of waggle, docker"#
+                #"found "Moby"; expected one of waggle, docker"#
             ),
             (
                 #"{"dns": {"ttl": {"task": -1}}}"#, "dns.ttl.task",
-                "found -1; allowed is a whole number from 0 to 86400"
+                "found -1; expected an integer from 0 to 86400"
             ),
             (
                 #"{"dns": {"ttl": {"vip": 86401}}}"#, "dns.ttl.vip",
-                "found 86401; allowed is a whole number from 0 to 86400"
+                "found 86401; expected an integer from 0 to 86400"
             ),
             (
                 #"{"dns": {"ttl": {"negative": 1.5}}}"#, "dns.ttl.negative",
-                "found 1.5; allowed is a whole number from 0 to 86400"
+                "found 1.5; expected an integer from 0 to 86400"
             ),
-            (#"{"dns": {"ttl": 5}}"#, "dns.ttl", "found 5; allowed is an object"),
+            (#"{"dns": {"ttl": 5}}"#, "dns.ttl", "found 5; expected an object"),
             (
                 #"{"dns": {"zoneFiles": [""]}}"#, "dns.zoneFiles[0]",
-                #"found ""; allowed is the path of a file"#
+                #"found ""; expected the path of a file"#
             ),
             (
                 #"{"dns": {"forwardLimit": 0}}"#, "dns.forwardLimit",
-                "found 0; allowed is a whole number from 1 to 65535"
+                "found 0; expected an integer from 1 to 65535"
             ),
             (
                 #"{"dns": {"cacheEntries": "10"}}"#, "dns.cacheEntries",
-                #"found "10"; allowed is a whole number from 0 to 10000000"#
+                #"found "10"; expected an integer from 0 to 10000000"#
             ),
             (
                 #"{"dns": {"threads": 65}}"#, "dns.threads",
-                "found 65; allowed is a whole number from 1 to 64"
+                "found 65; expected an integer from 1 to 64"
             ),
             (
                 #"{"gossip": {"bind": "0.0.0.0"}}"#, "gossip.bind",
-                #"found "0.0.0.0"; allowed is ADDRESS:PORT or [ADDRESS6]:PORT"#
+                #"found "0.0.0.0"; expected ADDRESS:PORT or [ADDRESS6]:PORT"#
             ),
             (
                 #"{"gossip": {"advertise": "0.0.0.0:7946"}}"#, "gossip.advertise",
-                #"found "0.0.0.0:7946"; allowed is ADDRESS, ADDRESS:PORT or [ADDRESS6]:PORT that other nodes can reach"#
+                #"found "0.0.0.0:7946"; expected ADDRESS, ADDRESS:PORT or [ADDRESS6]:PORT that other nodes can reach"#
             ),
             (
                 #"{"gossip": {"join": ["10.0.0.1:0"]}}"#, "gossip.join[0]",
-                #"found "10.0.0.1:0"; allowed is ADDRESS, ADDRESS:PORT, [ADDRESS6]:PORT, HOST or HOST:PORT"#
+                #"found "10.0.0.1:0"; expected ADDRESS, ADDRESS:PORT, [ADDRESS6]:PORT, HOST or HOST:PORT"#
             ),
             (
                 #"{"gossip": {"join": [\#((1...65).map { #""10.0.0.\#($0)""# }.joined(separator: ","))]}}"#,
-                "gossip.join", "found 65 of them; allowed is 64 at most"
+                "gossip.join", "found 65 of them; expected 64 at most"
             ),
             (
                 #"{"gossip": {"profile": "moon"}}"#, "gossip.profile",
-                #"found "moon"; allowed is one of lan, wan, local"#
+                #"found "moon"; expected one of lan, wan, local"#
             ),
             (
                 #"{"gossip": {"delegate": "consul"}}"#, "gossip.delegate",
-                #"found "consul"; allowed is one of networkdb, serf"#
+                #"found "consul"; expected one of networkdb, serf"#
             ),
             (
                 #"{"gossip": {"keys": ["c2VjcmV0"]}}"#, "gossip.keys[0]",
-                "found a text of 8 characters; allowed is base64 of 16, 24 or 32 bytes"
+                "found a string of 8 characters; expected base64 of 16, 24 or 32 bytes"
             ),
             (
                 #"{"gossip": {"keys": ["AAAAAAAAAAAAAAAAAAAAAA==", "AAAAAAAAAAAAAAAAAAAAAA=="]}}"#,
-                "gossip.keys[1]", "found a key again; allowed is each key once"
+                "gossip.keys[1]", "found a key again; expected each key once"
             ),
             (
                 #"{"cluster": {"listen": 2377}}"#, "cluster.listen",
-                "found 2377; allowed is ADDRESS:PORT or [ADDRESS6]:PORT"
+                "found 2377; expected ADDRESS:PORT or [ADDRESS6]:PORT"
             ),
             (
                 #"{"overlay": {"publish": ["10.0.0.1/8"]}}"#, "overlay.publish[0]",
-                #"found "10.0.0.1/8"; allowed is IPv4 subnets such as 10.9.0.0/16, or 0.0.0.0/0 for all addresses"#
+                #"found "10.0.0.1/8"; expected IPv4 subnets such as 10.9.0.0/16, or 0.0.0.0/0 for all addresses"#
             ),
             (
                 #"{"overlay": {"balance": 1}}"#, "overlay.balance",
-                "found 1; allowed is true or false"
+                "found 1; expected true or false"
             ),
-            (#"{"cluster": true}"#, "cluster", "found true; allowed is an object"),
+            (#"{"cluster": true}"#, "cluster", "found true; expected an object"),
             (
                 #"{"metrics": {"listen": false}}"#, "metrics.listen",
-                "found false; allowed is ADDRESS:PORT or [ADDRESS6]:PORT, or null"
+                "found false; expected ADDRESS:PORT or [ADDRESS6]:PORT, or null"
             ),
             (
                 #"{"log": {"level": "notice"}}"#, "log.level",
-                #"found "notice"; allowed is one of trace, debug, info, warning, error"#
+                #"found "notice"; expected one of trace, debug, info, warning, error"#
             ),
             (
                 #"{"log": {"format": "xml"}}"#, "log.format",
-                #"found "xml"; allowed is one of text, json"#
+                #"found "xml"; expected one of text, json"#
             ),
-            (#"{"sandboxes": {}}"#, "sandboxes", "found an object; allowed is a list"),
+            (#"{"sandboxes": {}}"#, "sandboxes", "found an object; expected a list"),
             (
                 #"{"sandboxes": [{"name": "a", "networks": ["n"]}]}"#, "sandboxes[0].netns",
-                "missing; allowed is exactly one of netns, pid and listen"
+                "missing; expected exactly one of netns, pid and listen"
             ),
             (
                 #"{"sandboxes": [{"name": "a", "listen": "127.0.0.1:5300", "networks": ["n"]}, {"name": "a", "listen": "127.0.0.1:5301", "networks": ["n"]}]}"#,
-                "sandboxes[1].name", #"found "a" again; allowed is each one once"#
+                "sandboxes[1].name", #"found "a" again; expected no duplicates"#
             ),
             (
                 #"{"endpoints": [{"network": "n", "name": "a", "ip": "10.0.0.256"}]}"#,
-                "endpoints[0].ip", #"found "10.0.0.256"; allowed is an IPv4 address"#
+                "endpoints[0].ip", #"found "10.0.0.256"; expected an IPv4 address"#
             ),
             (
                 #"{"endpoints": [{"id": "e", "network": "n", "name": "a", "ip": "10.0.0.2"}, {"id": "e", "network": "n", "name": "b", "ip": "10.0.0.3"}]}"#,
-                "endpoints[1].id", #"found "e" again; allowed is each one once"#
+                "endpoints[1].id", #"found "e" again; expected no duplicates"#
             ),
             (
                 #"{"networks": [{"name": "n", "subnets": ["10.0.0.1/24"]}]}"#,
                 "networks[0].subnets[0]",
-                #"found "10.0.0.1/24"; allowed is a block such as 10.0.1.0/24 with zero host bits"#
+                #"found "10.0.0.1/24"; expected a block such as 10.0.1.0/24 with zero host bits"#
             ),
             (
                 #"{"networks": [{"name": "n"}, {"name": "n"}]}"#, "networks[1].name",
-                #"found "n" again; allowed is each one once"#
+                #"found "n" again; expected no duplicates"#
             ),
         ]
     )
@@ -409,7 +409,7 @@ struct ConfigurationFileTests {
     func malformed(text: String, rest: String) {
         let found = message { () throws(ConfigurationError) in try load(text) }
         #expect(
-            found == "configuration /etc/waggle/waggle.json: \(rest); allowed is one JSON object"
+            found == "configuration /etc/waggle/waggle.json: \(rest); expected one JSON object"
         )
     }
 
@@ -426,7 +426,7 @@ struct ConfigurationFileTests {
         }
         #expect(
             found
-                == "configuration w.json: cannot be read: no such file; give a readable file to --config"
+                == "configuration w.json: cannot be read: no such file; pass a readable file to --config"
         )
     }
 

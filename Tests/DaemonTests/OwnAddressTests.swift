@@ -150,12 +150,15 @@ struct GossipHealthTests {
         bridge.note(.joined(NodeName("n2")), at: SocketEndpoint("192.0.2.1:7946"), name: "n2")
         bridge.note(.died(NodeName("n2")))
         let named = try #require(Self.problem(bridge, inner: "docker0"))
-        #expect(named.contains("172.17.0.1:7946, which is of docker0"))
+        #expect(named.contains("172.17.0.1:7946, which belongs to docker0"))
         #expect(named.contains("--gossip-advertise"))
 
         bridge.note(.joined(NodeName("n3")), at: SocketEndpoint("172.17.0.1:7946"), name: "n3")
         bridge.note(.died(NodeName("n3")))
-        #expect(Self.problem(bridge)?.contains("n3 says that it is at 172.17.0.1:7946") == true)
+        #expect(
+            Self.problem(bridge)?.contains("n3 and this node both advertise 172.17.0.1:7946")
+                == true
+        )
     }
 
     @Test("a member of a swarm is told to join again with another address")

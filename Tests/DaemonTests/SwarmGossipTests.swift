@@ -234,7 +234,7 @@ struct SwarmGossipTests {
             let error = await #expect(throws: StartupError.self) {
                 try await two.gossip.enter(taken)
             }
-            #expect(error?.description.contains("stop what listens there") == true)
+            #expect(error?.description.contains("stop the program that uses it") == true)
             #expect(two.gossip.service?.isOfSwarm == false)
             #expect(try await two.status().gossip == .serving)
         }

@@ -88,12 +88,12 @@ struct ZoneFileTests {
     @Test(
         "an element must be a path, or a zone with its file",
         arguments: [
-            (#"[5]"#, "dns.zoneFiles[0]: found 5; allowed is the path of a file, or {"),
+            (#"[5]"#, "dns.zoneFiles[0]: found 5; expected the path of a file, or {"),
             (#"[{"zone": "x"}]"#, "dns.zoneFiles[0].file: missing"),
             (#"[{"file": "x"}]"#, "dns.zoneFiles[0].zone: missing"),
             (
                 #"[{"zone": ".", "file": "x"}]"#,
-                #"dns.zoneFiles[0].zone: found "."; allowed is the"#
+                #"dns.zoneFiles[0].zone: found "."; expected the"#
             ),
             (#"["x", {"zone": "x", "file": "x", "ttl": 5}]"#, "dns.zoneFiles[1].ttl: unknown key"),
             (#"["x", "x"]"#, #"dns.zoneFiles[1]: found "x" again"#),

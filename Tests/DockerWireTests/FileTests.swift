@@ -86,7 +86,7 @@ struct FileTests {
                 "config", #"{"Name":"b","Data":"eA==","Templating":{"Name":"x"}}"#, 400,
                 "unknown template driver x"
             ),
-            ("secret", #"{"Name":"b","Data":"hidden!"}"#, 400, "Data: wanted a text in base64"),
+            ("secret", #"{"Name":"b","Data":"hidden!"}"#, 400, "Data: wanted a base64 string"),
         ]
     )
     func refusals(kind: String, body: String, status: Int, text: String) throws {

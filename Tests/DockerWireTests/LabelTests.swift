@@ -6,56 +6,97 @@ import Testing
 
 @Suite("Labels that ask for more than Docker has")
 struct LabelTests {
-    private func create(_ name: String, _ labels: JSONValue, in swarm: inout ModelSwarm) throws -> String {
+    private func create(
+        _ name: String,
+        _ labels: JSONValue,
+        in swarm: inout ModelSwarm
+    ) throws -> String {
         let ports: JSONValue = ["Ports": [["TargetPort": 80, "PublishedPort": 8080]]]
-        let others = [JSONMember("Labels", labels)] + (name == "web" ? [JSONMember("EndpointSpec", ports)] : [])
+        let others =
+            [JSONMember("Labels", labels)]
+            + (name == "web" ? [JSONMember("EndpointSpec", ports)] : [])
         let reply = try swarm.send("POST", "/services/create", serviceBody(name, others: others))
         return reply.json?["message"]?.stringValue ?? "created"
     }
 
     @Test(
         "a label that may be meant to close a port is never ignored",
-        arguments: ["waggle.publish", "waggle.publish.80", "waggle.publish.8080/tcp", "Waggle.Publish.8080", "wagle.publish.8080", "waggle.publish-8080", "waggle.published.8080", "waggle.publish.08080"]
+        arguments: [
+            "waggle.publish", "waggle.publish.80", "waggle.publish.8080/tcp", "Waggle.Publish.8080",
+            "wagle.publish.8080", "waggle.publish-8080", "waggle.published.8080",
+            "waggle.publish.08080",
+        ]
     )
     func publish(key: String) throws {
         var swarm = try testSwarm(nodes: ["a"])
         #expect(try create("web", [key: "127.0.0.1"], in: &swarm).hasPrefix("invalid label \(key)"))
-        #expect(try create("web", ["waggle.publish.8080": "127.0.0.1, ::1"], in: &swarm) == "created")
+        #expect(
+            try create("web", ["waggle.publish.8080": "127.0.0.1, ::1"], in: &swarm) == "created"
+        )
     }
 
     @Test("a port is not limited while a node is older")
     func older() throws {
         var swarm = try testSwarm()
-        #expect(try create("web", ["waggle.publish.8080": "127.0.0.1"], in: &swarm).contains("upgrade Waggle on node-b"))
+        #expect(
+            try create("web", ["waggle.publish.8080": "127.0.0.1"], in: &swarm).contains(
+                "upgrade Waggle on node-b"
+            )
+        )
     }
 
     @Test("a cycle is refused, with the names of the stack")
     func cycle() throws {
         var swarm = try testSwarm()
-        func labels(_ after: JSONValue) -> JSONValue { ["com.docker.stack.namespace": "s", "waggle.after": after] }
+        func labels(_ after: JSONValue) -> JSONValue {
+            ["com.docker.stack.namespace": "s", "waggle.after": after]
+        }
         #expect(try create("s_a", labels("b"), in: &swarm) == "created")
         #expect(try create("s_b", labels("c,/a"), in: &swarm) == "created")
-        #expect(try create("s_c", labels("a"), in: &swarm).contains("s_c after s_a after s_b after s_c"))
+        #expect(
+            try create("s_c", labels("a"), in: &swarm).contains("s_c after s_a after s_b after s_c")
+        )
     }
 
     @Test("changed content writes no service, and revisions go when nothing needs them")
     func revisions() throws {
         var swarm = try testSwarm()
-        func change(_ data: String, _ labels: JSONValue, in swarm: inout ModelSwarm) throws -> DockerReply {
+        func change(
+            _ data: String,
+            _ labels: JSONValue,
+            in swarm: inout ModelSwarm
+        ) throws -> DockerReply {
             let version = try swarm.send("GET", "/configs/a").json?["Version"]?["Index"] ?? .null
-            return try swarm.send("POST", "/configs/a/update?version=\(version)", ["Name": "a", "Data": .string(data), "Labels": labels])
+            return try swarm.send(
+                "POST",
+                "/configs/a/update?version=\(version)",
+                ["Name": "a", "Data": .string(data), "Labels": labels]
+            )
         }
-        let id = try swarm.send("POST", "/configs/create", ["Name": "a", "Data": "MQ=="]).json?["ID"] ?? .null
+        let id =
+            try swarm.send("POST", "/configs/create", ["Name": "a", "Data": "MQ=="]).json?["ID"]
+            ?? .null
         let reference: JSONValue = ["ConfigID": id, "ConfigName": "a", "File": ["Name": "a"]]
-        _ = try swarm.send("POST", "/services/create", serviceBody("web", container: [JSONMember("Configs", [reference])]))
+        _ = try swarm.send(
+            "POST",
+            "/services/create",
+            serviceBody("web", container: [JSONMember("Configs", [reference])])
+        )
         let refusal = try change("Mg==", [:], in: &swarm).json?["message"]?.stringValue ?? ""
-        #expect(refusal.contains("only updates to Labels are allowed") && refusal.contains("waggle.update=rolling"))
+        #expect(
+            refusal.contains("only updates to Labels are allowed")
+                && refusal.contains("waggle.update=rolling")
+        )
         let before = swarm.state.allServices.map(\.specVersion)
         for data in ["Mg==", "Mw==", "NA==", "NQ=="] {
             #expect(try change(data, ["waggle.update": "rolling"], in: &swarm).status == 200)
         }
         #expect(swarm.state.allServices.map(\.specVersion) == before)
-        #expect(try swarm.send("GET", "/configs").json?.arrayValue?.map { $0["Spec"]?["Data"] } == ["NQ=="])
+        #expect(
+            try swarm.send("GET", "/configs").json?.arrayValue?.map { $0["Spec"]?["Data"] } == [
+                "NQ=="
+            ]
+        )
         #expect(swarm.state.allConfigs.count == 3)
         _ = try swarm.send("DELETE", "/services/web")
         #expect(try swarm.send("DELETE", "/configs/a").status == 204)

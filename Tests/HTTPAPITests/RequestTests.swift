@@ -33,72 +33,72 @@ struct RequestTests {
     @Test(
         "an invalid sandbox is refused with the reason",
         arguments: [
-            (#"{}"#, "name: missing; allowed is \(NameRule.nameWanted)"),
+            (#"{}"#, "name: missing; expected \(NameRule.nameWanted)"),
             (
                 #"{"name":"a/b","pid":1,"network":"n"}"#,
-                #"name: found "a/b"; allowed is \#(NameRule.nameWanted)"#
+                #"name: found "a/b"; expected \#(NameRule.nameWanted)"#
             ),
             (
                 #"{"name":"a","network":"n"}"#,
-                "netns: missing; allowed is exactly one of netns, pid and listen"
+                "netns: missing; expected exactly one of netns, pid and listen"
             ),
             (
                 #"{"name":"a","pid":1,"netns":"/x","network":"n"}"#,
-                "pid: cannot stand beside netns; give one of them"
+                "pid: cannot be combined with netns"
             ),
             (
                 #"{"name":"a","pid":1}"#,
-                "network: missing; allowed is a list of one network or more"
+                "network: missing; expected a list of one network or more"
             ),
             (
                 #"{"name":"a","pid":1,"network":["n","n"]}"#,
-                #"network[1]: found "n" again; allowed is each one once"#
+                #"network[1]: found "n" again; expected no duplicates"#
             ),
             (
                 #"{"name":"a","pid":1,"network":"n","networks":"m"}"#,
-                "networks: cannot stand beside network; give one of them"
+                "networks: cannot be combined with network"
             ),
             (
                 #"{"name":"a","pid":1,"network":"n","hostnameFile":"/h"}"#,
-                "hostname: missing; allowed is \(NameRule.nameWanted)"
+                "hostname: missing; expected \(NameRule.nameWanted)"
             ),
             (
                 #"{"name":"a","pid":1,"network":"n","address":"10.0.0"}"#,
-                #"address[0]: found "10.0.0"; allowed is an IP address"#
+                #"address[0]: found "10.0.0"; expected an IP address"#
             ),
             (
                 #"{"name":"a","netns":"x","network":"n"}"#,
-                #"netns: found "x"; allowed is an absolute path of at most 4095 bytes"#
+                #"netns: found "x"; expected an absolute path of at most 4095 bytes"#
             ),
             (
                 #"{"name":"a","pid":0,"network":"n"}"#,
-                "pid: found 0; allowed is a whole number from 1 to 4194304"
+                "pid: found 0; expected an integer from 1 to 4194304"
             ),
             (
                 #"{"name":"a","listen":"localhost:53","network":"n"}"#,
-                #"listen: found "localhost:53"; allowed is ADDRESS:PORT or [ADDRESS6]:PORT"#
+                #"listen: found "localhost:53"; expected ADDRESS:PORT or [ADDRESS6]:PORT"#
             ),
             (
                 #"{"name":"a","pid":1,"network":"n","upstream":"dns"}"#,
-                #"upstream: found "dns"; allowed is an address, ADDRESS:PORT or [ADDRESS6]:PORT"#
+                #"upstream: found "dns"; expected an address, ADDRESS:PORT or [ADDRESS6]:PORT"#
             ),
             (
                 #"{"name":"a","pid":1,"network":"n","upstream":[{"address":"1.1.1.1","from":"x"}]}"#,
-                #"upstream[0].from: found "x"; allowed is one of daemon, sandbox"#
+                #"upstream[0].from: found "x"; expected one of daemon, sandbox"#
             ),
             (
                 #"{"name":"a","pid":1,"network":"n","allow":["10.0.0.1/8"]}"#,
-                #"allow[0]: found "10.0.0.1/8"; allowed is an address or a block with zero host bits"#
+                #"allow[0]: found "10.0.0.1/8"; expected an address or a subnet with zero host bits"#
             ),
             (
                 #"{"name":"a","listen":"[::1]:53","network":"n","redirect":true}"#,
-                "redirect: cannot stand beside listen; give one of them"
+                "redirect: cannot be combined with listen"
             ),
             (
                 #"{"name":"a","pid":1,"network":"n","internal":"yes"}"#,
-                #"internal: found "yes"; allowed is true or false"#
+                #"internal: found "yes"; expected true or false"#
             ),
-            ("[]", "the document: found a list; allowed is an object"),
+            ("[]", "the document: found a list; expected an object"),
         ]
     )
     func sandboxRefused(text: String, message: String) throws {
@@ -112,7 +112,7 @@ struct RequestTests {
             _ = try SandboxRequest(["name": "a", "pid": 1, "network": "n", "netwrk": "x"])
         }
         #expect(
-            message == "netwrk: unknown key; allowed are name, netns, pid, listen, networks, "
+            message == "netwrk: unknown key; expected one of name, netns, pid, listen, networks, "
                 + "network, upstreams, upstream, allow, internal, redirect, resolvConf, "
                 + "hosts, hostnameFile, root, hostname, addresses, address"
         )
@@ -136,44 +136,44 @@ struct RequestTests {
     @Test(
         "an invalid endpoint is refused with the reason",
         arguments: [
-            (#""ip":"10.0.1.256""#, #"ip: found "10.0.1.256"; allowed is an IPv4 address"#),
-            (#""ip":"0.0.0.0""#, #"ip: found "0.0.0.0"; allowed is an IPv4 address"#),
-            (#""ip":"fd00::1""#, #"ip: found "fd00::1"; allowed is an IPv4 address"#),
-            (#""ip6":"10.0.0.1""#, #"ip6: found "10.0.0.1"; allowed is an IPv6 address"#),
+            (#""ip":"10.0.1.256""#, #"ip: found "10.0.1.256"; expected an IPv4 address"#),
+            (#""ip":"0.0.0.0""#, #"ip: found "0.0.0.0"; expected an IPv4 address"#),
+            (#""ip":"fd00::1""#, #"ip: found "fd00::1"; expected an IPv4 address"#),
+            (#""ip6":"10.0.0.1""#, #"ip6: found "10.0.0.1"; expected an IPv6 address"#),
             (#""name2":1,"ip":"10.0.0.1""#, nil),
-            (#""id":"x""#, "ip: missing; allowed is an IPv4 address"),
+            (#""id":"x""#, "ip: missing; expected an IPv4 address"),
             (
                 #""ip":"10.0.0.1","vip":"10.0.0.2""#,
-                "service: missing; allowed is a service's name beside vip"
+                "service: missing; expected a service's name together with vip"
             ),
             (
                 #""ip":"10.0.0.1","port":"tcp:http:80""#,
-                "service: missing; allowed is a service's name beside port"
+                "service: missing; expected a service's name together with port"
             ),
             (
                 #""ip":"10.0.0.1","service":"s","port":["http:80"]"#,
-                #"port[0]: found "http:80"; allowed is PROTO:NAME:PORT such as tcp:http:8080, "#
+                #"port[0]: found "http:80"; expected PROTO:NAME:PORT such as tcp:http:8080, "#
                     + "with tcp, udp or sctp"
             ),
             (
                 #""ip":"10.0.0.1","alias":["a..b"]"#,
-                #"alias[0]: found "a..b"; allowed is \#(NameRule.nameWanted)"#
+                #"alias[0]: found "a..b"; expected \#(NameRule.nameWanted)"#
             ),
             (
                 #""ip":"10.0.0.1","containerId":"xyz""#,
-                #"containerId: found "xyz"; allowed is 12 to 64 hexadecimal digits"#
+                #"containerId: found "xyz"; expected 12 to 64 hexadecimal digits"#
             ),
             (
                 #""ip":"10.0.0.1","id":"a/b""#,
-                #"id: found "a/b"; allowed is 1 to 128 letters, digits, '-', '_', '.'"#
+                #"id: found "a/b"; expected 1 to 128 letters, digits, '-', '_', '.'"#
             ),
             (
                 #""ip":"10.0.0.1","ttl":5,"sandbox":"s""#,
-                "ttl: cannot stand beside sandbox; give one of them"
+                "ttl: cannot be combined with sandbox"
             ),
             (
                 #""ip":"10.0.0.1","ttl":0"#,
-                "ttl: found 0; allowed is a whole number from 1 to 31536000"
+                "ttl: found 0; expected an integer from 1 to 31536000"
             ),
         ]
     )
@@ -183,7 +183,7 @@ struct RequestTests {
         if let message {
             #expect(found == message)
         } else {
-            #expect(found.contains("unknown key; allowed are network, name, ip,"))
+            #expect(found.contains("unknown key; expected one of network, name, ip,"))
         }
     }
 
@@ -217,7 +217,7 @@ struct RequestTests {
         #expect(try NetworkAttach(request.json) == request)
         #expect(
             failure { _ = try NetworkAttach(["name": "n", "subnets": "10.0.1.1"]) }
-                == #"subnets[0]: found "10.0.1.1"; allowed is a block such as 10.0.1.0/24 with "#
+                == #"subnets[0]: found "10.0.1.1"; expected a subnet such as 10.0.1.0/24 with "#
                 + "zero host bits"
         )
     }
@@ -288,21 +288,21 @@ struct RouteTests {
             ("GET", "/waggle/v1/nodes", "", 404, "no route /waggle/v1/nodes; see docs/api.md"),
             (
                 "PUT", "/waggle/v1/sandboxes", "", 405,
-                "no method PUT here; allowed are GET, HEAD, POST"
+                "method PUT is not allowed; use GET, HEAD, POST"
             ),
-            ("POST", "/waggle/v1/status", "", 405, "no method POST here; allowed are GET, HEAD"),
-            ("GET", "/waggle/v1/sandboxes/x", "", 405, "no method GET here; allowed are DELETE"),
+            ("POST", "/waggle/v1/status", "", 405, "method POST is not allowed; use GET, HEAD"),
+            ("GET", "/waggle/v1/sandboxes/x", "", 405, "method GET is not allowed; use DELETE"),
             (
                 "GET", "/waggle/v1/endpoints/x/drain", "", 405,
-                "no method GET here; allowed are POST"
+                "method GET is not allowed; use POST"
             ),
             (
                 "GET", "/waggle/v1/status?x=1", "", 400,
-                "query: unknown parameter x; allowed are watch"
+                "query: unknown parameter x; expected one of watch"
             ),
             (
                 "GET", "/waggle/v1/status?watch=-1", "", 400,
-                "query: watch is \"-1\"; allowed is a whole number of 0 or more"
+                "query: watch is \"-1\"; expected an integer of 0 or more"
             ),
             (
                 "GET", "/waggle/v1/explain?name=a", "", 400,
@@ -310,16 +310,16 @@ struct RouteTests {
             ),
             (
                 "GET", "/waggle/v1/explain?name=a&name=b", "", 400,
-                "query: name is given twice; give it once"
+                "query: name is given more than once"
             ),
             (
                 "POST", "/waggle/v1/networks", "{", 400,
-                "the body is no JSON: line 1, column 2: the document ends too early"
+                "the body is not valid JSON: line 1, column 2: the document ends too early"
             ),
             (
                 "POST", "/waggle/v1/endpoints",
                 #"[{"network":"n","name":"a","ip":"10.0.0.1"},{"network":"n"}]"#, 400,
-                "[1].name: missing; allowed is \(NameRule.nameWanted)"
+                "[1].name: missing; expected \(NameRule.nameWanted)"
             ),
         ]
     )

@@ -33,7 +33,7 @@ struct StrictJSONTests {
         arguments: [
             ("", "line 1, column 1: the document ends too early"),
             ("{\"a\":1,}", "line 1, column 8: found '}', wanted a key in quotes"),
-            ("{\"a\":1\n,\"a\":2}", "line 2, column 2: the key \"a\" stands twice in one object"),
+            ("{\"a\":1\n,\"a\":2}", "line 2, column 2: the key \"a\" appears twice in one object"),
             ("[1 2]", "line 1, column 4: found '2', wanted ',' or ']'"),
             ("[1,]", "line 1, column 4: found ']', wanted a value"),
             ("{\"a\" 1}", "line 1, column 6: found '1', wanted ':'"),
@@ -41,17 +41,17 @@ struct StrictJSONTests {
             ("1 x", "line 1, column 3: found 'x', wanted the end of the document"),
             ("nul", "line 1, column 4: the document ends too early"),
             ("nulL", "line 1, column 1: found 'n', wanted a value"),
-            ("01", "line 1, column 1: this is no JSON number"),
-            ("-", "line 1, column 1: this is no JSON number"),
-            ("1.", "line 1, column 1: this is no JSON number"),
-            ("1e+", "line 1, column 1: this is no JSON number"),
-            ("\"\\x\"", "line 1, column 2: a backslash starts no JSON escape"),
-            ("\"\\ud83d\"", "line 1, column 2: a backslash starts no JSON escape"),
-            ("\"\\udc1d\\ud83d\"", "line 1, column 2: a backslash starts no JSON escape"),
-            ("\"\\u00g0\"", "line 1, column 2: a backslash starts no JSON escape"),
+            ("01", "line 1, column 1: invalid number"),
+            ("-", "line 1, column 1: invalid number"),
+            ("1.", "line 1, column 1: invalid number"),
+            ("1e+", "line 1, column 1: invalid number"),
+            ("\"\\x\"", "line 1, column 2: invalid escape sequence"),
+            ("\"\\ud83d\"", "line 1, column 2: invalid escape sequence"),
+            ("\"\\udc1d\\ud83d\"", "line 1, column 2: invalid escape sequence"),
+            ("\"\\u00g0\"", "line 1, column 2: invalid escape sequence"),
             (
                 "\"a\u{1}\"",
-                "line 1, column 3: control character byte 0x01 in a text; write it"
+                "line 1, column 3: control character byte 0x01 in a string; write it"
                     + " as an escape"
             ),
             ("1\u{feff}", "line 1, column 2: found byte 0xef, wanted the end of the document"),
@@ -163,25 +163,25 @@ struct ObjectReaderTests {
         }
         #expect(
             message { _ = try reader.int("n", in: 0...9) }
-                == #"dns.n: found "x"; allowed is a whole number from 0 to 9"#
+                == #"dns.n: found "x"; expected an integer from 0 to 9"#
         )
         #expect(
             message { _ = try reader.int("big", in: 0...65535) }
-                == "dns.big: found 70000; allowed is a whole number from 0 to 65535"
+                == "dns.big: found 70000; expected an integer from 0 to 65535"
         )
-        #expect(message { _ = try reader.string("s") } == "dns.s: found 1; allowed is a text")
+        #expect(message { _ = try reader.string("s") } == "dns.s: found 1; expected a string")
         #expect(
-            message { _ = try reader.bool("b") } == #"dns.b: found "yes"; allowed is true or false"#
+            message { _ = try reader.bool("b") } == #"dns.b: found "yes"; expected true or false"#
         )
-        #expect(message { _ = try reader.strings("l") } == "dns.l[1]: found 1; allowed is a text")
-        #expect(message { _ = try reader.string("z") } == "dns.z: found null; allowed is a text")
+        #expect(message { _ = try reader.strings("l") } == "dns.l[1]: found 1; expected a string")
+        #expect(message { _ = try reader.string("z") } == "dns.z: found null; expected a string")
         #expect(
             message { _ = try reader.choice("n", of: ["a", "b"]) }
-                == #"dns.n: found "x"; allowed is one of a, b"#
+                == #"dns.n: found "x"; expected one of a, b"#
         )
         #expect(
             message { _ = try ObjectReader("x") }
-                == #"the document: found "x"; allowed is an object"#
+                == #"the document: found "x"; expected an object"#
         )
     }
 
@@ -192,7 +192,7 @@ struct ObjectReaderTests {
         #expect {
             try JSONValue(parsing: twice)
         } throws: {
-            "\($0)" == #"line 1, column 23: the key "a\nb\u001b\u007f" stands twice in one object"#
+            "\($0)" == #"line 1, column 23: the key "a\nb\u001b\u007f" appears twice in one object"#
         }
         let reader = try reader("{\(key):1}")
         #expect {
@@ -209,7 +209,7 @@ struct ObjectReaderTests {
         _ = try reader.strings("upstream", plural: "upstreams")
         #expect { try reader.finish() } throws: {
             "\($0)"
-                == "dns.profil: unknown key; allowed are profile, upstreams, upstream"
+                == "dns.profil: unknown key; expected one of profile, upstreams, upstream"
         }
     }
 

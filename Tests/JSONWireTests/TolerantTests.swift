@@ -42,7 +42,7 @@ struct TolerantTests {
         #expect(
             throws: FieldError(
                 path: "a.b[0].c",
-                .wrong(found: "1.0", allowed: "a whole number from 0 to 255")
+                .wrong(found: "1.0", allowed: "an integer from 0 to 255")
             )
         ) { try object.objects("b")[0].integer("c", as: UInt8.self) }
         #expect(throws: FieldError.self) { try object.integer("d", as: UInt64.self) }

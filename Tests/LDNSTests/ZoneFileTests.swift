@@ -187,7 +187,9 @@ struct ZoneFileTests {
                 )
             )
         }
-        #expect(Self.fault("$GENERATE 1-2 a${x A 10.0.0.1", zone: "x").contains("a${x is no part"))
+        #expect(
+            Self.fault("$GENERATE 1-2 a${x A 10.0.0.1", zone: "x").contains("a${x is not a valid")
+        )
         #expect(
             Self.fault("$GENERATE 0-4000000 a$ A 10.0.0.1", zone: "x").contains("more than 100000")
         )
@@ -318,10 +320,10 @@ struct ZoneFileTests {
     @Test(
         "extensions of other servers are refused with advice",
         arguments: [
-            ("@ 0 WINS 10.0.0.1", "WINS is no type of the DNS; remove the record or write TYPEn"),
-            ("@ ALIAS www.example.net.", "ALIAS is no type of the DNS; remove the record"),
+            ("@ 0 WINS 10.0.0.1", "WINS is not a record type; remove the record or write TYPEn"),
+            ("@ ALIAS www.example.net.", "ALIAS is not a record type; remove the record"),
             ("version.bind. CH TXT \"9\"", "the class is CH; write IN or nothing"),
-            ("a TXT \"one\ntwo\"", "a quotation mark has no partner in its line"),
+            ("a TXT \"one\ntwo\"", "unmatched quotation mark"),
             ("$DATE 20260101000000", "$DATE is not read; only $ORIGIN"),
             ("@ NS ns\n@ CNAME www.example.net.", "x.example has a CNAME and another record"),
             (

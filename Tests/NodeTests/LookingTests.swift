@@ -193,7 +193,7 @@ struct LookingTests {
             for verb in ["rm", "drain", "renew"] {
                 let outcome = try await node.waggle("endpoint \(verb) web")
                 #expect(outcome.status == 4 && outcome.output.isEmpty, "\(outcome)")
-                let hint = "endpoint web: that is a name; give its id: e1 (network mynet)"
+                let hint = "endpoint web: that is a name; use its id: e1 (network mynet)"
                 #expect(outcome.error.contains(hint), "\(outcome)")
             }
             try await node.require("endpoint rm e1")

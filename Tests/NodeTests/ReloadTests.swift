@@ -83,7 +83,7 @@ struct ReloadTests {
             #expect(try await node.reload(text) == false)
             let log = node.complaints
             let line =
-                log.split(separator: "\n").last { $0.contains("the old one stays in use") } ?? ""
+                log.split(separator: "\n").last { $0.contains("keeping the old one") } ?? ""
             #expect(line.contains(why), "\(log)")
             #expect(try await client.resolves("web.mynet"))
             #expect(try await node.sandboxes() == ["box": "serving"])

@@ -235,7 +235,7 @@ struct ModelKernel: Equatable {
         _ device: Device,
         _ place: OverlayPlace
     ) throws(Refusal) {
-        try check((1...15).contains(name.utf8.count), "\(name) is no name of a device")
+        try check((1...15).contains(name.utf8.count), "\(name) is not a name of a device")
         try check(spaces[place]?.devices[name] == nil, "\(name) exists")
         spaces[place]?.devices[name] = device
     }

@@ -11,13 +11,23 @@ struct PathWatchTests {
         var network = OverlayNetwork(id: id, gateways: [gateway], tunnels: [gateway.subnet: 4096])
         network.isIngress = true
         var tables = OverlayTables()
-        tables.mesh = RoutingMesh(network: network, address: try #require(InterfaceIP("10.0.0.2/16")))
+        tables.mesh = RoutingMesh(
+            network: network,
+            address: try #require(InterfaceIP("10.0.0.2/16"))
+        )
         let peers = (0..<UInt32(count)).compactMap { number in
-            OverlayPeer(address: IPv4Address(0x0a00_0100 + number), node: IPv4Address(0xc0a8_0001 + number))
+            OverlayPeer(
+                address: IPv4Address(0x0a00_0100 + number),
+                node: IPv4Address(0xc0a8_0001 + number)
+            )
         }
         tables.peers[id] = peers
         tables.services = [id: [IPv4Address(10, 0, 0, 9): peers.map(\.address)]]
-        return (tables.probes(at: Dictionary(uniqueKeysWithValues: peers.map { ($0.node, $0.address) })), tables)
+        return (
+            tables.probes(
+                at: Dictionary(uniqueKeysWithValues: peers.map { ($0.node, $0.address) })
+            ), tables
+        )
     }
 
     @Test("any number of broken paths among 30 is known within 30 rounds", arguments: [1, 30])
@@ -27,7 +37,9 @@ struct PathWatchTests {
         for _ in 0..<40 { for probe in watch.next(of: all) { watch.note(nil, on: probe.path) } }
         let broken = Set(all.prefix(count).map(\.path))
         for _ in 0..<25 {
-            for probe in watch.next(of: all) { watch.note(broken.contains(probe.path) ? .noTCP : nil, on: probe.path) }
+            for probe in watch.next(of: all) {
+                watch.note(broken.contains(probe.path) ? .noTCP : nil, on: probe.path)
+            }
         }
         #expect(Set(watch.broken.keys) == broken)
         for probe in watch.next(of: all) { watch.note(nil, on: probe.path) }
@@ -48,11 +60,23 @@ struct PathWatchTests {
         all.removeLast(5 - broken)
         tables.avoided = tables.addresses(behind: Set(all.map(\.path)))
         let mesh = try #require(tables.mesh)
-        let leg = ContainerLeg(network: mesh.network.id, address: try #require(InterfaceIP("10.0.0.5/16")))
-        tables.containers = [AttachedContainer(id: try #require(OverlayID("a")), namespace: NamespacePath(pid: 7), legs: [leg])]
-        let actions = OverlayPlan(balancing: tables, from: KernelView()).steps.flatMap(\.operations).map(\.action)
+        let leg = ContainerLeg(
+            network: mesh.network.id,
+            address: try #require(InterfaceIP("10.0.0.5/16"))
+        )
+        tables.containers = [
+            AttachedContainer(
+                id: try #require(OverlayID("a")),
+                namespace: NamespacePath(pid: 7),
+                legs: [leg]
+            )
+        ]
+        let actions = OverlayPlan(balancing: tables, from: KernelView()).steps.flatMap(\.operations)
+            .map(\.action)
         var counts: [Int] = []
-        for case .loadBalance(let balance) in actions { counts += balance.services.values.map(\.count) }
+        for case .loadBalance(let balance) in actions {
+            counts += balance.services.values.map(\.count)
+        }
         #expect(counts == [left])
     }
 }

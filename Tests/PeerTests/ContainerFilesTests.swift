@@ -136,7 +136,7 @@ struct ContainerFilesTests {
                 try space.setResolvConf(own)
                 try await node.restart(SIGTERM)
                 #expect(Folder.text(space.resolvConfPath) == own)
-                #expect(node.complaints.contains("changed by somebody else"))
+                #expect(node.complaints.contains("changed by another program"))
                 try await node.require("sandbox rm box")
                 #expect(Folder.text(space.resolvConfPath) == own)
                 #expect(Self.records(node) == 0)
@@ -147,9 +147,10 @@ struct ContainerFilesTests {
     @Test(
         "a file that cannot be rewritten is refused in one line without side effects",
         arguments: [
-            ("/etc/resolv.conf", "it is this host's own; give the container a copy"),
-            ("/proc/self/no/resolv.conf", "make its folder"), ("/etc", "give a file"),
-            ("/proc/version", "give a file"),
+            ("/etc/resolv.conf", "it is the host's own file; give the container a copy"),
+            ("/proc/self/no/resolv.conf", "create its directory"),
+            ("/etc", "specify a writable file"),
+            ("/proc/version", "specify a writable file"),
         ]
     )
     func refused(path: String, why: String) async throws {

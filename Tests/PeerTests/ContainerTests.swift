@@ -146,9 +146,9 @@ struct ContainerTests {
                 (["io.waggle.network": "n"], [:], "io.waggle.network: unknown key"),
                 (
                     [:], ["/etc/resolv.conf": "/etc/resolv.conf"],
-                    "it is this host's own; give the container a copy"
+                    "it is the host's own file; give the container a copy"
                 ),
-                (["io.waggle.ports": "tcp:http:80"], [:], "stands without a service"),
+                (["io.waggle.ports": "tcp:http:80"], [:], "needs a service"),
             ] as [([String: String], [String: String], String)] {
                 var container = Container(node)
                 container.annotations = ["io.waggle.networks": "mynet"]

@@ -174,7 +174,7 @@ struct FaultTests {
                 try await node.restart(SIGKILL)
                 #expect(try await node.endpoints() == kept)
                 let problems = try await node.look("status")["problems"].texts
-                #expect(problems.contains { $0.contains("was not kept") })
+                #expect(problems.contains { $0.contains("cannot store the incarnation") })
 
                 try FileManager.default.removeItem(atPath: "\(disk)/filler")
                 kept.insert(try await Self.add(node, "after"))
@@ -218,7 +218,7 @@ struct FaultTests {
             try await withNode(.init(stateDirectory: first.stateDirectory), isUp: false) { second in
                 let refused = try await second.attempt()
                 #expect(refused.status == 1 && refused.complaints.count == 1, "\(refused)")
-                #expect(refused.error.contains("another daemon uses it; stop that one or give"))
+                #expect(refused.error.contains("already in use by another daemon; stop it or"))
                 #expect(refused.output.isEmpty)
                 #expect(!FileManager.default.fileExists(atPath: second.socket))
             }
@@ -234,7 +234,7 @@ struct FaultTests {
             try await withNode(.init(flags: flags), isUp: false) { second in
                 let refused = try await second.attempt()
                 #expect(refused.status == 1 && refused.complaints.count == 1, "\(refused)")
-                #expect(refused.error.contains("\(first.socket): another daemon answers here"))
+                #expect(refused.error.contains("\(first.socket): already in use by another daemon"))
                 #expect(refused.output.isEmpty)
             }
             #expect(try await first.endpoints().count == 1)

@@ -128,8 +128,8 @@ struct GossipClusterTests {
     @Test(
         "invalid commands are refused with advice",
         arguments: [
-            ("join nowhere", 2, "is no address"), ("join", 2, "addr"),
-            ("forget n7", 4, "no member n7"), ("forget n1", 1, "only what is dead or left"),
+            ("join nowhere", 2, "is not an address"), ("join", 2, "addr"),
+            ("forget n7", 4, "no member n7"), ("forget n1", 1, "only a member that is dead"),
             ("keys use 00000000", 4, "no such key"), ("keys", 2, "is missing"),
             ("join 10.99.0.1", 2, "is this node"),
         ]
@@ -167,7 +167,7 @@ struct GossipClusterTests {
                     #expect(status["planes"]["gossip"].text == "failed")
                     #expect(status["problems"].texts.contains { $0.contains("gossip is off") })
                     let outcome = try await second.waggle("members")
-                    #expect(outcome.status == 1 && outcome.error.contains("gossip plane is off"))
+                    #expect(outcome.status == 1 && outcome.error.contains("gossip is off"))
                 }
             }
         }
@@ -261,7 +261,7 @@ struct GossipClusterTests {
             try await withNode(start) { node in
                 let outcome = try await node.waggle("join 10.98.0.99")
                 #expect(outcome.status == 1, "\(outcome)")
-                #expect(outcome.error.contains("looks for 64 addresses already"), "\(outcome)")
+                #expect(outcome.error.contains("already trying 64 addresses"), "\(outcome)")
                 #expect(node.complaints.contains("an address to join was ignored"))
             }
         }

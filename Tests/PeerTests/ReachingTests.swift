@@ -84,7 +84,10 @@ struct ReachingTests {
             let join = #""join": ["node2.lan"]"#
             try await withNode(Self.start(first, "n1", join)) { (one: Node) async throws -> Void in
                 let reported = try #require(await Self.silence(one))
-                #expect(reported.contains("see that a node runs at node2.lan:7946"), "\(reported)")
+                #expect(
+                    reported.contains("check that a node runs at node2.lan:7946"),
+                    "\(reported)"
+                )
                 let other = Self.start(second, "n2", #""bind": "0.0.0.0:7946""#)
                 try await withNode(other) { (two: Node) async throws -> Void in
                     let wanted = ["10.77.0.1:7946 alive", "10.77.0.2:7946 alive"]

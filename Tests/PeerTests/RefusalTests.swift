@@ -28,9 +28,9 @@ struct RefusalTests {
         ),
         (
             #"{ "endpoints": [ { "network": "n", "name": "a", "ip": "10.0.0.1", "sandbox": "x" } ] }"#,
-            "endpoints[0].sandbox", "one of the file's"
+            "endpoints[0].sandbox", "one that the file defines"
         ),
-        (#"{ "node": { "name": "n", "name": "m" } }"#, "name", "stands twice"),
+        (#"{ "node": { "name": "n", "name": "m" } }"#, "name", "appears twice"),
         (#"{ "node": { "name": "n" }"#, "line 1", "one JSON object"),
         (#"[]"#, "the document", "an object"),
     ]

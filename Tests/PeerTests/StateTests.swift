@@ -222,7 +222,7 @@ struct StateTests {
             let whole = Folder.text(node.log)
             try Data((whole + whole.prefix(40)).utf8).write(to: URL(filePath: node.log))
             try await node.up()
-            #expect(node.complaints.contains("an unfinished record was cut off octets=40"))
+            #expect(node.complaints.contains("truncated an incomplete record octets=40"))
             #expect(try await node.endpoints() == ["a", "b"])
             #expect(Folder.text(node.log) == whole)
         }

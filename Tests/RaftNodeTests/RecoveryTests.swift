@@ -64,7 +64,7 @@ struct RecoveryTests {
             old.reach(RaftID(1), at: try #require(node.endpoint))
             #expect(group.wait { node.status.strangers[RaftID(2)] != nil })
             let advice = node.status.advice(in: cluster)
-            #expect(advice.count == 1 && advice[0].hasPrefix("node 2 is of epoch 1, before"))
+            #expect(advice.count == 1 && advice[0].hasPrefix("node 2 has epoch 1, from before"))
             #expect(node.status.role == .leader)
             #expect(old.status.role != .leader)
             #expect(try group.read(at: node).get().values.count == before.values.count + 1)

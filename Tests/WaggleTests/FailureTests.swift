@@ -35,7 +35,7 @@ struct FailureTests {
         let found = failure(error, "endpoint", "add")
         #expect(found.status == .usage)
         #expect(
-            found.line == "waggle: endpoint add: --task-alias: found \"\"; allowed is a name"
+            found.line == "waggle: endpoint add: --task-alias: found \"\"; expected a name"
         )
         #expect(CommandFailure.flag("name", in: ["endpoint", "add"]) == "--name")
         #expect(CommandFailure.flag("name", in: ["sandbox", "add"]) == "NAME")
@@ -49,7 +49,7 @@ struct FailureTests {
         #expect(gone.status == .unreachable)
         #expect(
             gone.line == "waggle: status: no daemon answers at /s (no such file); start it with "
-                + "'waggle daemon' or name its socket with --socket"
+                + "'waggle daemon' or specify its socket with --socket"
         )
         let denied = failure(APIClientError.unreachable(path: "/s", .denied), "status")
         #expect(denied.advice == "run as root or join the socket's group")

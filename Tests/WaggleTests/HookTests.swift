@@ -30,7 +30,7 @@ struct HookInputTests {
     @Test(
         "an invalid state is refused with the reason",
         arguments: [
-            ("", "the document ends too early"), ("[]", "allowed is an object"),
+            ("", "the document ends too early"), ("[]", "expected an object"),
             ("{}", "id: missing"),
             (#"{"id":""}"#, "id: missing"),
             (#"{"id":"a","status":"paused"}"#, #"status: found "paused""#),

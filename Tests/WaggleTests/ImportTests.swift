@@ -56,7 +56,7 @@ struct ImportTests {
         "another file is refused with the reason",
         arguments: [
             ("[]", "no version"), (#"{"version":2}"#, "version 2"),
-            (#"{"version":1}"#, "networks is no list"),
+            (#"{"version":1}"#, "networks is not a list"),
             (
                 #"{"version":1,"networks":[{}],"secrets":[],"configs":[],"services":[]}"#,
                 "one of networks has no name"

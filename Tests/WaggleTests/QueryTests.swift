@@ -23,11 +23,11 @@ struct QueryTests {
         "invalid arguments are refused",
         arguments: [
             ([], "NAME is missing"), (["@1.1.1.1"], "NAME is missing"),
-            (["@1.1.1.1", "@1.1.1.2", "a"], "two servers are named, one is asked"),
-            (["@one", "a"], "@one is no server: @ADDR, @ADDR:PORT or @[ADDR6]:PORT"),
-            (["a..b"], "a..b is no name: a label has 0 bytes, allowed are 1 to 63"),
-            (["a", "B"], "B is no record type such as A, AAAA, SRV or TYPE65"),
-            (["a", "A", "IN"], "IN is one word too many"),
+            (["@1.1.1.1", "@1.1.1.2", "a"], "specify only one server"),
+            (["@one", "a"], "@one is not a server: @ADDR, @ADDR:PORT or @[ADDR6]:PORT"),
+            (["a..b"], "a..b is not a domain name: a label has 0 bytes; it must have 1 to 63"),
+            (["a", "B"], "B is not a record type such as A, AAAA, SRV or TYPE65"),
+            (["a", "A", "IN"], "unexpected argument IN"),
         ]
     )
     func refused(words: [String], message: String) {

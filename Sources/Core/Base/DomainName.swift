@@ -225,8 +225,8 @@ package enum NameError: Error, Hashable, Sendable, CustomStringConvertible {
     package var description: String {
         switch self {
         case .empty: "the name is empty"
-        case .label(let bytes): "a label has \(bytes) bytes, allowed are 1 to 63"
-        case .length(let bytes): "the name has \(bytes) bytes, allowed are 254"
+        case .label(let bytes): "a label has \(bytes) bytes; it must have 1 to 63"
+        case .length(let bytes): "the name has \(bytes) bytes; the limit is 254"
         case .escape: "a backslash is not followed by a character or by three digits up to 255"
         }
     }

@@ -126,36 +126,36 @@ extension RegistryError: CustomStringConvertible {
     package var description: String {
         switch self {
         case .sandboxExists(let name):
-            "sandbox \(name): it exists already; remove it first or choose another name"
+            "sandbox \(name): it already exists; remove it first or choose another name"
         case .noSandbox(let name):
-            "sandbox \(name): there is none of that name; see 'waggle sandbox ls'"
+            "sandbox \(name): no such sandbox; see 'waggle sandbox ls'"
         case .noNetworks(let name):
-            "sandbox \(name): it is on no network; name at least one with --network"
+            "sandbox \(name): it has no network; specify at least one with --network"
         case .repeatedNetwork(let name):
-            "sandbox \(name): a network is named twice; name each once, the first wins"
+            "sandbox \(name): a network is listed twice; list each once, in lookup order"
         case .placeTaken(let other):
-            "sandbox: sandbox \(other) listens there already; remove it or choose another place"
+            "sandbox: the address is already in use by sandbox \(other); remove it or choose another address"
         case .placeChanged(let name):
-            "sandbox \(name): it listens elsewhere; remove it and add it again"
+            "sandbox \(name): it listens on another address; remove it and add it again"
         case .tooManySandboxes(let limit):
-            "sandbox: this node has \(limit) already; remove some first"
+            "sandbox: this node has reached the limit of \(limit); remove some first"
         case .endpointExists(let id):
-            "endpoint \(id): it exists already; remove it first or leave out --id"
+            "endpoint \(id): it already exists; remove it first or leave out --id"
         case .noEndpoint(let id):
-            "endpoint \(id): there is none of that id; see 'waggle endpoint ls'"
+            "endpoint \(id): no such endpoint; see 'waggle endpoint ls'"
         case .noAddress(let id):
-            "endpoint \(id): it has no address; give --ip or --ip6"
+            "endpoint \(id): it has no address; specify --ip or --ip6"
         case .notRenewable(let id):
-            "endpoint \(id): it has no time to live to renew; it was added without --ttl"
+            "endpoint \(id): it has no TTL to renew; it was added without --ttl"
         case .tooManyEndpoints(let limit):
-            "endpoint: this node would hold more than \(limit); remove some first"
+            "endpoint: this node would exceed the limit of \(limit); remove some first"
         case .serviceClash(let service, let network, let has, let wants):
             "service \(service) on network \(network): it has \(Self.mode(has)), the endpoint "
                 + "says \(Self.mode(wants)); use the same --vip for every task of a service"
         case .noNetwork(let name):
             "network \(name): this node is not attached to it; see 'waggle network ls'"
         case .ownedByFile(let what):
-            "\(what): the configuration file names it; take it out there and send SIGHUP"
+            "\(what): it is defined in the configuration file; remove it there and send SIGHUP"
         case .networkInUse(let name, let sandboxes, let endpoints):
             "network \(name): in use by \(sandboxes) sandboxes and \(endpoints) endpoints; "
                 + "remove them first"

@@ -202,7 +202,7 @@ package struct NetworkUpkeep: Sendable {
         switch job {
         case .gossip, .isolate, .leaveGossip:
             defer { lanes.gossip = failed }
-            let text = "no gossip with other nodes of the swarm; trying again"
+            let text = "cannot start gossip with the swarm's other nodes; trying again"
             return lanes.gossip.fault == nil ? [NodeLog(.warning, text, why: "\(fault)")] : []
         case .prepare:
             defer { lanes.update = failed }
@@ -244,7 +244,7 @@ package struct NetworkUpkeep: Sendable {
         defer { problems = found }
         hasNewProblems = true
         return found.filter { !problems.contains($0) }
-            .map { NodeLog(.warning, "a network of containers is not complete: \($0)") }
+            .map { NodeLog(.warning, "a container network is incomplete: \($0)") }
     }
 
     /// The tasks whose published ports have stopped or begun to answer on this node, with the text

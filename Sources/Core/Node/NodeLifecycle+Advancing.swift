@@ -48,7 +48,7 @@ extension NodeLifecycle {
             let view = manager?.view
             if view?.isLeading == true { return begin(.apply(commands)) }
             guard view?.failure != nil || isDue(limit, at: now) else { return false }
-            let fault = NodeFault(.failed, view?.failure ?? "the manager did not start in time")
+            let fault = NodeFault(.failed, view?.failure ?? "timeout while starting the manager")
             leave(replies: [(id, fault)], at: now)
             return true
         case .storing(let member): return begin(.store(member))
@@ -78,7 +78,7 @@ extension NodeLifecycle {
     private mutating func tend(_ member: Member, at now: Moment) -> Bool {
         guard let view = manager?.view else { return false }
         if let failure = view.failure {
-            log(.error, "this manager stopped; it is started again", why: failure)
+            log(.error, "this manager stopped; restarting it", why: failure)
             phase = .manager(member, .starting)
             problem = failure
             steps.notBefore = now.advanced(milliseconds: pause.next(at: now))
@@ -129,7 +129,7 @@ extension NodeLifecycle {
                 let timeout =
                     node?.engineProblem == nil ? Rules.removal : Rules.removalWithoutEngine
                 guard isDue(limit(timeout), at: now) else { return false }
-                log(.warning, "containers of the swarm are left", why: why)
+                log(.warning, "cannot remove all of the swarm's containers", why: why)
             }
             node?.sayFarewell(at: now)
             return enter(.tellingManagers, at: now)

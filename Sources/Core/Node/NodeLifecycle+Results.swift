@@ -132,7 +132,7 @@ extension NodeLifecycle {
             // Without a leader there is no newest state, which is no news for the operator.
             let text = "this manager's files do not need the swarm's unlock key yet; trying again"
             retry(fault.kind == .unavailable ? nil : text, fault, at: now)
-        case (.manager, _): retry("this node is no manager yet", fault, at: now)
+        case (.manager, _): retry("this node is not a manager yet", fault, at: now)
         case (.worker, _): retry("cannot remove the log of this former manager", fault, at: now)
 
         case (.leaving(_, let departure), .apply) where departure.stage == .demoting:
@@ -154,7 +154,7 @@ extension NodeLifecycle {
 
     /// A swarm that cannot be continued does not keep the daemon from answering names.
     private mutating func giveUp(_ member: Member?, _ fault: NodeFault) {
-        log(.error, "this node's swarm is not continued", why: fault.description)
+        log(.error, "cannot resume this node's swarm", why: fault.description)
         phase = .failed(member, fault.description)
     }
 

@@ -154,7 +154,11 @@ package struct NodeLifecycle: ~Copyable, Engine {
         (member.identity, member.role) = (identity, role)
         put(.renew(member))
         let isRenewal = identity.root == old.identity.root
-        log(.info, isRenewal ? "the node's certificate was renewed" : "the swarm has a new root")
+        log(
+            .info,
+            isRenewal
+                ? "the node's certificate was renewed" : "the swarm has a new root certificate"
+        )
         node?.lookSoon(at: now)
         switch phase {
         case .recovering(let id, _, let new): phase = .recovering(id, member, new)

@@ -72,7 +72,7 @@ struct ConfigurationDocument {
                 return name == prefix || name.hasPrefix(prefix + "_")
             }
             guard let section else {
-                warnings.append("the variable \(name) means nothing to waggle")
+                warnings.append("unknown environment variable \(name) is ignored")
                 continue
             }
             let allowed = ConfigurationKey.all.filter { $0.path.first == section }

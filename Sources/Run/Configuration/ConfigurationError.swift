@@ -33,17 +33,17 @@ package enum ConfigurationError: Error, Hashable, Sendable, CustomStringConverti
     package var description: String {
         switch self {
         case .unreadable(let file, let why):
-            "configuration \(file): cannot be read: \(why); give a readable file to --config"
+            "configuration \(file): cannot be read: \(why); pass a readable file to --config"
         case .malformed(let file, let error):
-            "configuration \(file): \(error); allowed is one JSON object"
+            "configuration \(file): \(error); expected one JSON object"
         case .field(let source, let error):
             "configuration\(source.text): \(error)"
         case .unknownVariable(let name, let allowed) where allowed.isEmpty:
             "configuration \(name): unknown variable; no variable is allowed here"
         case .unknownVariable(let name, let allowed):
-            "configuration \(name): unknown variable; allowed are \(allowed.joined(separator: ", "))"
+            "configuration \(name): unknown variable; expected one of \(allowed.joined(separator: ", "))"
         case .contradiction(let first, let second):
-            "configuration \(second): differs from \(first); give one of them"
+            "configuration \(second): differs from \(first); set only one of them"
         }
     }
 }

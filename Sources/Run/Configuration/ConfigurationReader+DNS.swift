@@ -80,7 +80,7 @@ extension ConfigurationReader {
                 let found = "\(element.shown) again"
                 throw FieldError(
                     path: "\(path)[\(index)]",
-                    .wrong(found: found, allowed: "each one once")
+                    .wrong(found: found, allowed: "no duplicates")
                 )
             }
             upstreams.append(upstream)
@@ -103,7 +103,7 @@ extension ConfigurationReader {
                 let found = "\(element.shown) again"
                 throw FieldError(
                     path: "\(path)[\(index)]",
-                    .wrong(found: found, allowed: "each one once")
+                    .wrong(found: found, allowed: "no duplicates")
                 )
             }
             files.append(file)

@@ -54,7 +54,7 @@ extension ConfigurationReader {
             let bytes = Base64.decode(text) ?? []
             guard [16, 24, 32].contains(bytes.count) else {
                 let wanted = "base64 of 16, 24 or 32 bytes"
-                let found = "a text of \(text.count) characters"
+                let found = "a string of \(text.count) characters"
                 throw FieldError(path: path, .wrong(found: found, allowed: wanted))
             }
             let key = Configuration.GossipKey(bytes: bytes)
@@ -151,7 +151,7 @@ extension ConfigurationReader {
         }
         var reader = try section("queries", of: &log)
         guard let sample = try reader.int("sample", in: range) else {
-            let wanted = "a whole number from 0 to \(Self.querySampleMax)"
+            let wanted = "an integer from 0 to \(Self.querySampleMax)"
             throw reader.missing("sample", allowed: wanted)
         }
         try reader.finish()

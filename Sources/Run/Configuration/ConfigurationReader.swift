@@ -165,7 +165,7 @@ struct ConfigurationReader {
     ) throws(FieldError) {
         guard !seen.insert(text).inserted else { return }
         let found = JSONValue.string(text).shown + " again"
-        throw FieldError(path: path, .wrong(found: found, allowed: "each one once"))
+        throw FieldError(path: path, .wrong(found: found, allowed: "no duplicates"))
     }
 
     /// A reader for the object under `key`, or for an empty object if the key is missing.

@@ -139,17 +139,17 @@ extension ControlState {
             )
         case .unwatched(let pid, let problem):
             logger.warning(
-                "a process cannot be watched yet",
+                "cannot watch a process yet",
                 metadata: ["pid": "\(pid)", "error": "\(problem.error)"]
             )
         case .filesNotFitted(let name, let problem):
             logger.error(
-                "a container's files do not fit its sandbox",
+                "cannot update a container's DNS files",
                 metadata: ["sandbox": "\(name)", "why": "\(problem)"]
             )
         case .fileStuck(let path, let error):
             logger.error(
-                "a container's file could not be put back; it is tried again",
+                "cannot restore a container's file; trying again",
                 metadata: ["file": "\(path)", "error": "\(error)"]
             )
         }

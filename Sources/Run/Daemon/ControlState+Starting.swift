@@ -77,7 +77,7 @@ extension ControlState {
             return try RegistryLog(directory: directory, at: now, into: &objects)
         } catch  where error.isTryAgain {
             throw StartupError(
-                "state directory \(directory): another daemon uses it; stop that one or give "
+                "state directory \(directory): already in use by another daemon; stop it or specify "
                     + "another --state-dir"
             )
         } catch  where error.call.hasPrefix("read") {
@@ -87,7 +87,7 @@ extension ControlState {
             )
         } catch {
             throw StartupError(
-                "state directory \(directory): \(error); give a directory that can be written "
+                "state directory \(directory): \(error); specify a writable directory "
                     + "with --state-dir"
             )
         }
@@ -102,13 +102,13 @@ extension ControlState {
             files = try RewrittenFiles(directory: "\(directory)/files")
         } catch {
             throw StartupError(
-                "state directory \(directory): \(error); what stood in files of containers is "
-                    + "kept there, so see that it can be read"
+                "state directory \(directory): \(error); the original content of containers' files is "
+                    + "kept there, so make it readable"
             )
         }
         for name in files.damaged {
             logger.error(
-                "what stood in a container's file cannot be read and is left out",
+                "cannot read the original content of a container's file; skipping it",
                 metadata: ["record": "\(directory)/files/\(name)"]
             )
         }
@@ -152,13 +152,13 @@ extension ControlState {
         publication.routes = routes(else: host.upstreams.usual)
         if saved.tornBytes > 0 {
             logger.warning(
-                "an unfinished record was cut off",
+                "truncated an incomplete record",
                 metadata: ["octets": "\(saved.tornBytes)"]
             )
         }
         if saved.unreadCount > 0 {
             logger.error(
-                "records of the state directory are not understood and were left out",
+                "skipped unknown records in the state directory",
                 metadata: ["count": "\(saved.unreadCount)"]
             )
         }
@@ -175,7 +175,7 @@ extension ControlState {
 
     private mutating func take(_ restored: Registry.Restored) {
         for endpoint in restored.refused {
-            logger.error("an endpoint was left out", metadata: ["id": "\(endpoint.id)"])
+            logger.error("skipped an endpoint", metadata: ["id": "\(endpoint.id)"])
         }
         follow(restored.effect)
     }

@@ -87,7 +87,10 @@ struct ControlState: ~Copyable {
         do throws(SystemError) {
             try saved.append(changes)
         } catch {
-            logger.error("the state directory refused a change", metadata: ["error": "\(error)"])
+            logger.error(
+                "cannot store a change in the state directory",
+                metadata: ["error": "\(error)"]
+            )
             throw .notDurable(error)
         }
         follow(registry.apply(checked: changes, at: Clock.now()))
@@ -128,7 +131,10 @@ struct ControlState: ~Copyable {
         do throws(SystemError) {
             try saved.append(changes)
         } catch {
-            logger.error("the state directory refused a change", metadata: ["error": "\(error)"])
+            logger.error(
+                "cannot store a change in the state directory",
+                metadata: ["error": "\(error)"]
+            )
         }
         let effect = registry.apply(checked: changes, at: Clock.now())
         tellKeeper(effect)
@@ -156,7 +162,7 @@ struct ControlState: ~Copyable {
 
     /// Only a warning: the old log stays valid, just longer than necessary.
     private func notifyNotRewritten(_ error: SystemError) {
-        logger.warning("the log was not rewritten", metadata: ["error": "\(error)"])
+        logger.warning("cannot compact names.log", metadata: ["error": "\(error)"])
     }
 
     // MARK: Commands
@@ -167,7 +173,7 @@ struct ControlState: ~Copyable {
         do throws(SystemError) {
             sandbox = try RequestMapping.sandbox(request, origin: .command)
         } catch {
-            throw .system("sandbox \(request.name): \(error); give the id of a running process")
+            throw .system("sandbox \(request.name): \(error); specify the id of a running process")
         }
         try check(.addSandbox(sandbox))
         keeper.handle(.add(sandbox), at: Clock.now())
@@ -222,7 +228,7 @@ struct ControlState: ~Copyable {
         _ problem: SandboxKeeper.Problem
     ) -> Failure {
         let advice =
-            problem.kind == .noDescriptors ? problem.advice : "give the id of a running process"
+            problem.kind == .noDescriptors ? problem.advice : "specify the id of a running process"
         return .system("endpoint \(request.name): \(problem.error); \(advice)")
     }
 
@@ -255,7 +261,7 @@ struct ControlState: ~Copyable {
     mutating func wake(at now: Moment) {
         if saved.isBeingRewritten { continueRewrite() }
         let expired = registry.expiredEndpoints(at: now)
-        drop(expired.map { .removeEndpoint($0) }, because: "its time to live has run out")
+        drop(expired.map { .removeEndpoint($0) }, because: "its TTL has expired")
         let forgotten = registry.forgetEmptyServices(at: now)
         if !forgotten.networks.isEmpty { follow(forgotten) }
         waiters.wake(at: now)

@@ -85,7 +85,7 @@ package struct Daemon: Sendable {
         )
         let ending = try Ending { step in
             logger.error(
-                "the daemon did not end in time, and ends without the rest",
+                "shutdown timed out; exiting now",
                 metadata: ["while": "\(step.rawValue)"]
             )
             // Exit with success: after a failure the service manager would restart the daemon.
@@ -219,7 +219,7 @@ package struct Daemon: Sendable {
         let server = try await APIServer.bind(listeners, limits: limits)
         if let listen = configuration.metrics.listen, server.addresses.isEmpty {
             logger.warning(
-                "no metrics: the default address is taken; set metrics.listen",
+                "no metrics: the default address is already in use; set metrics.listen",
                 metadata: ["address": "\(listen)"]
             )
         }
@@ -233,7 +233,7 @@ package struct Daemon: Sendable {
         _ loop: ControlLoop,
         _ swarm: SwarmService
     ) async -> APIResponse {
-        guard request.method == "GET" else { return .failure(405, "only GET is answered here") }
+        guard request.method == "GET" else { return .failure(405, "only GET is allowed") }
         switch request.path {
         case ["metrics"]:
             let reading = await swarm.host.around.gossip.service?.reading()

@@ -88,7 +88,7 @@ struct ReloadService: Service {
         } catch {
             await flush()
             logger.error(
-                "the configuration was not taken up; the old one stays in use",
+                "cannot reload the configuration; keeping the old one",
                 metadata: ["why": "\(error)"]
             )
         }

@@ -12,8 +12,8 @@ package final class Ending: Sendable {
     /// A step of the daemon's shutdown, in order.
     package enum Step: String, Sendable {
         case requests = "answering the last requests"
-        case swarm = "ending this node's part in its swarm"
-        case farewell = "telling the gossip cluster"
+        case swarm = "disconnecting from the swarm"
+        case farewell = "notifying the gossip cluster"
         case closing = "closing the sockets of sandboxes"
     }
 

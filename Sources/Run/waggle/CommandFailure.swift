@@ -101,7 +101,7 @@ package struct CommandFailure: Error, Hashable, Sendable {
         switch error {
         case .unreachable(_, .denied): (.unreachable, "run as root or join the socket's group")
         case .unreachable:
-            (.unreachable, "start it with 'waggle daemon' or name its socket with --socket")
+            (.unreachable, "start it with 'waggle daemon' or specify its socket with --socket")
         case .broken, .timeout, .tooLarge: (.failed, "see the daemon's log")
         }
     }

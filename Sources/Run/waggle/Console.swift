@@ -41,7 +41,7 @@ enum Console {
                     .usage,
                     what: "",
                     why: "\(path): cannot be read",
-                    advice: "check that it is there and may be read"
+                    advice: "check that it exists and is readable"
                 )
             }
             bytes = Array(data)

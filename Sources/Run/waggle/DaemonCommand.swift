@@ -8,7 +8,7 @@ import LinuxSystem
 package struct DaemonCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "daemon",
-        abstract: "Run this node's daemon: DNS for its containers, gossip and the local API.",
+        abstract: "Run this node's daemon: the Docker API, the swarm, DNS and gossip.",
         discussion: """
             Prints one line 'ready ...' on stdout once it serves. After SIGTERM the other nodes keep \
             its names for half a minute; SIGINT leaves the gossip cluster first; SIGHUP reloads the \

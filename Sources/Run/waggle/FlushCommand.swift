@@ -19,7 +19,7 @@ struct FlushCommand: AsyncParsableCommand {
         do {
             _ = try DomainName(name)
         } catch {
-            throw ValidationError("\(name) is no name: \(error)")
+            throw ValidationError("\(name) is not a domain name: \(error)")
         }
     }
 

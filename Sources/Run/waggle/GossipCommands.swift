@@ -46,7 +46,7 @@ struct AuditCommand: AsyncParsableCommand {
 struct JoinCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "join",
-        abstract: "Join the gossip cluster of the nodes at these addresses.",
+        abstract: "Join a gossip cluster; for a swarm, use 'docker swarm join'.",
         discussion: """
             The daemon retries addresses that do not answer, at growing intervals, until it stops or \
             leaves the cluster.
@@ -67,7 +67,7 @@ struct JoinCommand: AsyncParsableCommand {
         for address in addresses
         where SeedAddress(address, defaultPort: GossipRoute.port) == nil {
             throw ValidationError(
-                "\(address) is no address such as 10.0.0.2, [fd00::2]:7946 or node1.lan"
+                "\(address) is not an address such as 10.0.0.2, [fd00::2]:7946 or node1.lan"
             )
         }
     }
@@ -86,7 +86,7 @@ struct JoinCommand: AsyncParsableCommand {
 struct LeaveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "leave",
-        abstract: "Leave the gossip cluster; the daemon keeps running.",
+        abstract: "Leave the gossip cluster; for a swarm, use 'docker swarm leave'.",
         discussion:
             "This node then resolves only its own names until it joins again."
     )

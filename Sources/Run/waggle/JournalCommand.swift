@@ -33,7 +33,7 @@ struct JournalCommand: ParsableCommand {
                 .failed,
                 what: "journal verify",
                 why: "\(first)",
-                advice: "see docs/operations/managers.md; do not delete the file"
+                advice: "see \"Backup and recovery\" in the manual; do not delete the file"
             )
         }
     }
@@ -83,7 +83,7 @@ private enum JournalFolder {
             switch error {
             case .system(let cause) where cause.isNoSuchFile:
                 status = .absent
-                advice = "give the folder of a manager's journal"
+                advice = "specify the directory of a manager's journal"
             case .locked, .otherUnlockKey: advice = UnlockOption.advice
             default: break
             }

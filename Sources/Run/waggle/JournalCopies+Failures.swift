@@ -36,7 +36,8 @@ extension JournalCopies {
             switch error {
             case RaftNodeError.journal(.damaged(let damage)), JournalError.damaged(let damage):
                 why = "\(damage)"
-                advice = "use another manager's folder or a backup; see docs/operations/managers.md"
+                advice =
+                    "use another manager's directory or a backup; see \"Backup and recovery\" in the manual"
             case RaftNodeError.journal(let error): why = "\(error)"
             case JournalError.locked, JournalError.otherUnlockKey: advice = UnlockOption.advice
             case RaftNodeError.system(let error): why = "\(error)"
@@ -60,7 +61,7 @@ extension JournalCopies {
                 .usage,
                 what: what,
                 why: "\(path) is encrypted",
-                advice: "give --key-file with the file that it was made with"
+                advice: "pass the key it was created with to --key-file"
             )
         case .needless:
             CommandFailure(
@@ -74,7 +75,7 @@ extension JournalCopies {
                 .failed,
                 what: what,
                 why: "the key in \(keyFile) does not open \(path)",
-                advice: "use the file that it was made with"
+                advice: "use the key it was created with"
             )
         case .size(let bytes):
             CommandFailure(
@@ -82,7 +83,7 @@ extension JournalCopies {
                 what: what,
                 why: "\(keyFile): a key has 32 to 65536 bytes, and this file "
                     + (bytes > SealedBackup.keyFileBytesMax ? "more" : "\(bytes)"),
-                advice: "make one with 'head -c 32 /dev/urandom > FILE'"
+                advice: "create one with 'head -c 32 /dev/urandom > FILE'"
             )
         }
     }

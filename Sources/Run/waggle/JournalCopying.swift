@@ -84,7 +84,7 @@ extension JournalCommand {
         static let configuration = CommandConfiguration(
             commandName: "recover",
             abstract:
-                "Recover the cluster with this manager alone, after permanent loss of a majority.",
+                "Recover the cluster with this manager alone, after permanent loss of the quorum.",
             discussion: """
                 Run this on a stopped manager when no majority can return. Acknowledged entries that only the \
                 lost managers stored are lost; entries that were never acknowledged may be committed. If \
@@ -115,7 +115,7 @@ extension JournalCommand {
                     what: "journal recover",
                     why:
                         "nothing was changed: entries that only lost managers had would be lost for good",
-                    advice: "give --force-new-cluster if the others will never come back"
+                    advice: "add --force-new-cluster if the others will never come back"
                 )
             }
             Console.write("the old directory is kept: \(kept)")
@@ -152,7 +152,8 @@ package enum JournalCopies {
                 .usage,
                 what: "journal backup",
                 why: "\(path) has a swarm's keys and passwords, so its backup must be encrypted",
-                advice: "make a key with 'head -c 32 /dev/urandom > FILE', store it apart from the "
+                advice:
+                    "create a key with 'head -c 32 /dev/urandom > FILE', store it apart from the "
                     + "backup, and give --key-file FILE"
             )
         }
@@ -189,8 +190,8 @@ package enum JournalCopies {
             throw CommandFailure(
                 .failed,
                 what: "journal restore",
-                why: "\(path): there is something already",
-                advice: "give the name of a folder that is not there, or is empty"
+                why: "\(path): already exists",
+                advice: "specify a new or empty directory"
             )
         }
         return try JournalBackup.restore(to: bare(path), node: node) { each in

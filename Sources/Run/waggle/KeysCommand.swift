@@ -106,7 +106,7 @@ private enum KeyText {
                 .failed,
                 what: "keys add",
                 why: "\(file ?? "standard input"): \(error)",
-                advice: "give a file with 16, 24 or 32 bytes in base64"
+                advice: "specify a file with 16, 24 or 32 bytes in base64"
             )
         }
         let text = SavedText.text(bytes)

@@ -86,8 +86,8 @@ struct LocalAPI {
             throw CommandFailure(
                 .failed,
                 what: words.joined(separator: " "),
-                why: "the daemon's answer is no JSON: \(error)",
-                advice: "check that command and daemon are of the same version"
+                why: "the daemon's response is not JSON: \(error)",
+                advice: "check that the command and the daemon have the same version"
             )
         }
     }

@@ -55,12 +55,12 @@ struct ExplainCommand: AsyncParsableCommand {
 
     func validate() throws {
         if RecordType(type) == nil {
-            throw ValidationError("\(type) is no record type such as A, AAAA, SRV or TYPE65")
+            throw ValidationError("\(type) is not a record type such as A, AAAA, SRV or TYPE65")
         }
         do {
             _ = try DomainName(name)
         } catch {
-            throw ValidationError("\(name) is no name: \(error)")
+            throw ValidationError("\(name) is not a domain name: \(error)")
         }
     }
 

@@ -39,7 +39,7 @@ package enum QueryError: Error, Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .timeout(let seconds): "no reply within \(seconds) s"
         case .network(let cause): cause
-        case .ended: "the connection ended without a reply"
+        case .ended: "the connection was closed without a reply"
         }
     }
 }

@@ -30,8 +30,8 @@ package enum QueryPrinter {
                 throw CommandFailure(
                     .failed,
                     what: "query",
-                    why: "the reply of \(reply.server) is damaged: \(error)",
-                    advice: "ask another server or look at it with a packet tool"
+                    why: "the reply of \(reply.server) is malformed: \(error)",
+                    advice: "query another server, or inspect it with tcpdump"
                 )
             }
             reply.bytes = reply.bytes[..<4] + [UInt8](repeating: 0, count: 8)
@@ -52,7 +52,7 @@ package enum QueryPrinter {
                 .failed,
                 what: "query",
                 why: "libldns cannot print the reply: \(error)",
-                advice: "look at it with a packet tool"
+                advice: "inspect it with tcpdump"
             )
         }
     }

@@ -51,11 +51,11 @@ package enum QueryTargetError: Error, Hashable, Sendable, CustomStringConvertibl
     package var description: String {
         switch self {
         case .noName: "NAME is missing"
-        case .twoServers: "two servers are named, one is asked"
-        case .server(let word): "\(word) is no server: @ADDR, @ADDR:PORT or @[ADDR6]:PORT"
-        case .name(let word, let error): "\(word) is no name: \(error)"
-        case .type(let word): "\(word) is no record type such as A, AAAA, SRV or TYPE65"
-        case .surplus(let word): "\(word) is one word too many"
+        case .twoServers: "specify only one server"
+        case .server(let word): "\(word) is not a server: @ADDR, @ADDR:PORT or @[ADDR6]:PORT"
+        case .name(let word, let error): "\(word) is not a domain name: \(error)"
+        case .type(let word): "\(word) is not a record type such as A, AAAA, SRV or TYPE65"
+        case .surplus(let word): "unexpected argument \(word)"
         }
     }
 }

@@ -75,7 +75,7 @@ extension SimulateCommand {
                     .failed,
                     what: "simulate cluster",
                     why: "\(path): cannot be written",
-                    advice: "name a file in a folder that is there and may be written"
+                    advice: "specify a file in a writable directory"
                 )
             }
         }
@@ -95,10 +95,10 @@ extension SimulateCommand {
                 throw wrong("\(tasks) tasks", "give from 0 to \(ClusterPlan.tasksMax)")
             }
             guard let strategy = ClusterPlan.Strategy(named: strategy) else {
-                throw wrong("\(self.strategy): no such strategy", "name spread, binpack or random")
+                throw wrong("\(self.strategy): no such strategy", "use spread, binpack or random")
             }
             guard (1...1_000_000).contains(seeds), (1...86_400).contains(seconds) else {
-                throw wrong("no such count", "see --help")
+                throw wrong("invalid count", "see --help")
             }
             var plan = ClusterPlan()
             plan.nodes = nodes

@@ -79,7 +79,7 @@ struct SimulateCommand: ParsableCommand {
         private func checked() throws -> (Scenario, [Preset]) {
             guard let scenario = Scenario(named: scenario) else {
                 let known = Scenario.allCases.map(\.rawValue).joined(separator: ", ")
-                throw wrong("\(self.scenario): no such scenario", "name one of \(known)")
+                throw wrong("\(self.scenario): no such scenario", "use one of \(known)")
             }
             let presets = try options.presets(
                 of: Preset.all,
@@ -88,7 +88,7 @@ struct SimulateCommand: ParsableCommand {
                 for: "simulate gossip"
             )
             guard (1...100_000).contains(cases ?? 1) else {
-                throw wrong("no such count", "give at least 1")
+                throw wrong("invalid count", "use at least 1")
             }
             return (scenario, presets)
         }
@@ -101,21 +101,21 @@ struct SimulateCommand: ParsableCommand {
                 let chosen = isBoth
                     ? .compact : model.map(Model.init(rawValue:)) ?? .usual(nodes: nodes)
             else {
-                throw wrong("\(model ?? ""): no such model", "name one of full, compact, both")
+                throw wrong("\(model ?? ""): no such model", "use one of full, compact, both")
             }
             for model in isBoth ? Model.allCases : [chosen] {
                 guard model.plays(scenario) else {
                     let known = Scenario.allCases.filter(model.plays).map(\.rawValue)
                     throw wrong(
-                        "the \(model.rawValue) model does not play \(scenario.rawValue)",
-                        "name one of \(known.joined(separator: ", ")), or fewer nodes"
+                        "the \(model.rawValue) model does not support \(scenario.rawValue)",
+                        "use one of \(known.joined(separator: ", ")), or fewer nodes"
                     )
                 }
                 guard model.nodes.contains(nodes) else {
                     let (least, most) = (model.nodes.lowerBound, model.nodes.upperBound)
                     throw wrong(
                         "\(nodes) nodes",
-                        "give from \(least) to \(most) for the \(model.rawValue) model"
+                        "use from \(least) to \(most) for the \(model.rawValue) model"
                     )
                 }
             }

@@ -58,7 +58,7 @@ extension SimulateCommand {
                     .failed,
                     what: "simulate raft",
                     why: "never happened: \(missing.joined(separator: ", "))",
-                    advice: "give more seeds or seconds"
+                    advice: "use more seeds or seconds"
                 )
             }
         }
@@ -83,7 +83,7 @@ extension SimulateCommand {
             }
             guard (1...9).contains(nodes) else { throw wrong("\(nodes) nodes", "give from 1 to 9") }
             guard (1...1_000_000).contains(seeds), (1...100_000).contains(seconds) else {
-                throw wrong("no such count", "see --help")
+                throw wrong("invalid count", "see --help")
             }
             var plan = RaftCluster.Plan()
             plan.nodes = nodes
@@ -98,7 +98,7 @@ extension SimulateCommand {
             for name in faults.split(separator: ",") where name != "none" {
                 guard let kind = RaftFaultKind(named: name) else {
                     let known = RaftFaultKind.allCases.map(\.rawValue).joined(separator: ", ")
-                    throw wrong("\(name): no such fault", "name some of \(known), or none")
+                    throw wrong("\(name): no such fault", "use any of \(known), or none")
                 }
                 plan.faults.insert(kind)
             }

@@ -62,7 +62,7 @@ extension SimulateCommand {
             }
             guard let scenario = TableScenario(named: scenario) else {
                 let known = TableScenario.allCases.map(\.rawValue).joined(separator: ", ")
-                throw wrong("\(self.scenario): no such scenario", "name one of \(known)")
+                throw wrong("\(self.scenario): no such scenario", "use one of \(known)")
             }
             let presets = try options.presets(
                 of: TablePreset.all,
@@ -79,7 +79,7 @@ extension SimulateCommand {
             guard (1...10_000_000).contains(updates ?? 1),
                 (1...10_000).contains(seconds ?? 1), (0...3).contains(kind ?? 0)
             else {
-                throw wrong("no such count", "see --help")
+                throw wrong("invalid count", "see --help")
             }
             return (scenario, presets)
         }

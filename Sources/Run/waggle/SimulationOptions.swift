@@ -24,7 +24,7 @@ struct SimulationOptions: ParsableArguments {
         for command: String
     ) throws -> [Preset] {
         guard (0...99).contains(loss) else {
-            throw Self.wrong(command, "\(loss) % loss", "give up to 99")
+            throw Self.wrong(command, "\(loss) % loss", "use at most 99")
         }
         guard (1...1_000_000).contains(seeds) else {
             throw Self.wrong(command, "\(seeds) seeds", "give from 1 to 1000000")
@@ -32,7 +32,7 @@ struct SimulationOptions: ParsableArguments {
         let chosen = try preset.map { wanted in
             guard let preset = known.first(where: { name($0) == wanted }) else {
                 let names = known.map(name).joined(separator: ", ")
-                throw Self.wrong(command, "\(wanted): no such preset", "name one of \(names)")
+                throw Self.wrong(command, "\(wanted): no such preset", "use one of \(names)")
             }
             return preset
         }

@@ -21,7 +21,7 @@ struct TopCommand: AsyncParsableCommand {
 
     func validate() throws {
         guard (1...3600).contains(interval) else {
-            throw ValidationError("--interval: found \(interval); allowed is 1 to 3600 seconds")
+            throw ValidationError("--interval: found \(interval); expected 1 to 3600 seconds")
         }
     }
 

@@ -8,7 +8,7 @@ import NodeStore
 /// It comes from a file or standard input, never from an argument, which every user could see.
 struct UnlockOption: ParsableArguments {
     static let advice =
-        "give what 'docker swarm unlock-key -q' prints with --unlock-key-file FILE, or - for stdin"
+        "pass the output of 'docker swarm unlock-key -q' to --unlock-key-file FILE, or - for stdin"
     private static let bytesMax = 4096
 
     @Option(

@@ -7,10 +7,33 @@ import OpenSSL
 package struct Waggle: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "waggle",
-        abstract: "Service discovery, cluster membership and scheduling for a swarm.",
+        abstract: "Run a Docker swarm, and manage it with the docker command.",
+        discussion: """
+            Run 'waggle setup' once, or export DOCKER_HOST=unix:///run/waggle/waggle.sock. Then:
+
+              docker swarm init
+              docker service create --name web --publish 8080:80 --replicas 3 nginx
+
+            The commands below cover what the docker command does not.
+            """,
         version: WaggleVersion.text,
-        subcommands: [DaemonCommand.self],
+        subcommands: [DaemonCommand.self, SetupCommand.self],
         groupedSubcommands: [
+            CommandGroup(
+                name: "Swarm",
+                subcommands: [
+                    JobsCommand.self, RebalanceCommand.self, BackupCommand.self,
+                    RestoreCommand.self, ReconnectCommand.self, ImportCommand.self,
+                ]
+            ),
+            CommandGroup(
+                name: "Inspect",
+                subcommands: [
+                    StatusCommand.self, DoctorCommand.self, UICommand.self, TopCommand.self,
+                    RecordsCommand.self, ExplainCommand.self, DigCommand.self,
+                    QueryCommand.self, JournalCommand.self,
+                ]
+            ),
             CommandGroup(
                 name: "Names",
                 subcommands: [
@@ -23,22 +46,6 @@ package struct Waggle: AsyncParsableCommand {
                 subcommands: [
                     MembersCommand.self, JoinCommand.self, LeaveCommand.self, ForgetCommand.self,
                     AuditCommand.self, KeysCommand.self,
-                ]
-            ),
-            CommandGroup(
-                name: "Inspect",
-                subcommands: [
-                    StatusCommand.self, DoctorCommand.self, UICommand.self, TopCommand.self,
-                    RecordsCommand.self, ExplainCommand.self, DigCommand.self,
-                    QueryCommand.self, JournalCommand.self,
-                ]
-            ),
-            CommandGroup(
-                name: "Swarm",
-                subcommands: [
-                    SetupCommand.self, JobsCommand.self, RebalanceCommand.self, BackupCommand.self,
-                    RestoreCommand.self,
-                    ReconnectCommand.self, ImportCommand.self,
                 ]
             ),
             CommandGroup(name: "Simulate", subcommands: [SimulateCommand.self]),

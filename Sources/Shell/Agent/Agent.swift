@@ -129,7 +129,7 @@ package final class Agent: Sendable {
             if case .seen(let container, nil) = input { steps.forget(container.id) }
             post(input)
         }
-        lose("the container engine has ended its events")
+        lose("the container engine closed its event stream")
     }
 
     private func describe(by engine: EngineClient) async {

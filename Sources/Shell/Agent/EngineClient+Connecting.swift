@@ -168,7 +168,7 @@ package enum EngineProblem: Error, Hashable, Sendable, CustomStringConvertible {
             "podman \(version) is too old; install version \(Podman.oldest) or a newer one"
         case .ourselves: "the socket of the container engine leads back to this daemon"
         case .tooNew(let oldest):
-            "the container engine needs API version \(oldest), which this node does not speak yet"
+            "the container engine needs API version \(oldest), which this node does not support yet"
         case .inSwarm(let state):
             "the container engine is itself in a swarm (\(state)); run `docker swarm leave` there"
         }

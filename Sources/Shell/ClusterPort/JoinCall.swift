@@ -158,7 +158,7 @@ package enum JoinFault: Error, Hashable, CustomStringConvertible {
 
     package var description: String {
         switch self {
-        case .noManager: "no manager was named; give the address of one, such as 10.0.0.1:2377"
+        case .noManager: "no manager address; specify one such as 10.0.0.1:2377"
         case .token:
             "invalid join token: it is not complete; copy it from \"docker swarm join-token"
                 + " worker\" on a manager"
@@ -168,7 +168,7 @@ package enum JoinFault: Error, Hashable, CustomStringConvertible {
             "no manager answers at \(manager): \(reason); check the address, and that firewalls let"
                 + " its port through"
         case .foreign(let manager):
-            "\(manager) does not speak Waggle's protocol; a swarm of dockerd takes nodes with dockerd"
+            "\(manager) does not speak Waggle's protocol; Waggle cannot join a swarm of Docker's own swarm mode"
                 + " only"
         case .digest(let manager):
             "remote CA does not match fingerprint: \(manager) is not a manager of the join token's"

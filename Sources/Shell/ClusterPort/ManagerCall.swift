@@ -27,7 +27,7 @@ struct ManagerCall {
         case .address(let address): endpoint = address
         case .host(let host, let port):
             guard let address = HostNames.addresses(of: host, isV4Only: false).first else {
-                throw .silent(name, "its name has no address")
+                throw .silent(name, "its name does not resolve")
             }
             endpoint = SocketEndpoint(address: address, port: port)
         case nil: throw .address(name)

@@ -156,7 +156,7 @@ package final class ManagerLink {
                 connect(to: SocketEndpoint(address: address, port: port))
             } else {
                 session.inputs.append(
-                    .closed("its name has no address; check it, and this machine's DNS")
+                    .closed("its name does not resolve; check it, and this machine's DNS")
                 )
             }
         }

@@ -126,7 +126,7 @@ package final class ManagerPort: Sendable {
         let pipe = LogPipe()
         if !inbox.post(.wantLog(id, task, query, pipe)) {
             counters.add(.refusedLogs)
-            pipe.end("this manager is busy with other logs, or stopping; ask again")
+            pipe.end("this manager is busy with other logs, or stopping; try again")
         }
         return PortLog(id, pipe, inbox)
     }

@@ -99,5 +99,5 @@ final class PortInbox: Sendable {
         for case .wantLog(_, _, _, let pipe) in posts.close() { pipe.end(Self.stopped) }
     }
 
-    static let stopped = "this manager is stopping; ask again"
+    static let stopped = "this manager is stopping; try again"
 }

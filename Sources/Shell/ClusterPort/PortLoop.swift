@@ -211,7 +211,10 @@ struct PortLoop: ~Copyable {
             peer = Dispatch.Peer(certificate, in: context.organization)
             guard let known = peer else {
                 counters.add(.refusedCertificate)
-                return end(link, SessionRefusal(.invalid, "the certificate is of another swarm"))
+                return end(
+                    link,
+                    SessionRefusal(.invalid, "the certificate belongs to another swarm")
+                )
             }
             if known.expiredFor == nil {
                 link.stream.trustPeer()

@@ -15,7 +15,7 @@ enum StreamFault: Error, CustomStringConvertible {
         case .ended: "the other side closed the connection"
         case .system(let error): "\(error)"
         case .tls(.certificate(let number)) where TLSFault.isOfTime(number):
-            "its certificate is not valid at this machine's time; set the clocks of both right"
+            "its certificate is not valid at this machine's time; synchronise the clocks of both machines"
         case .tls(let fault) where fault.isOfRoot:
             "it has another root certificate than this node (\(fault)); if the swarm has a new one, "
                 + "leave it with \"docker swarm leave\" and join it again"

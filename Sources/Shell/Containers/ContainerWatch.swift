@@ -52,7 +52,7 @@ package struct ContainerWatch: ~Copyable {
             try poller.add(descriptor.raw, token: Self.mountsToken, for: .priority)
             mounts = consume descriptor
         } catch {
-            logger.warning("mounts cannot be watched", metadata: ["error": "\(error)"])
+            logger.warning("cannot watch mounts", metadata: ["error": "\(error)"])
         }
     }
 
@@ -81,7 +81,7 @@ package struct ContainerWatch: ~Copyable {
         let identity = try FileIdentity(path: place.namespacePath)
         if case .process(let pid, let startTime, let inode) = place {
             guard try ProcessWatch.startTime(pid: pid) == startTime, identity.inode == inode else {
-                throw SystemError.noProcess("process \(pid) is another one now")
+                throw SystemError.noProcess("process \(pid) has exited, and its id was reused")
             }
         }
         return SandboxKeeper.Namespace(device: identity.device, inode: identity.inode)
@@ -115,16 +115,16 @@ extension SandboxKeeper.Problem {
     }
 
     private static func advice(_ error: SystemError) -> String {
-        if error.isAddressInUse { return "stop what listens there or choose another address" }
+        if error.isAddressInUse { return "stop the program that uses it or choose another address" }
         if error.isOutOfDescriptors {
             return "raise the limit of open files (LimitNOFILE) and try again"
         }
-        if error.isNoProcess { return "give the id of a running process" }
+        if error.isNoProcess { return "specify the id of a running process" }
         if error.isNotPermitted, error.call == "setns" {
             return "run the daemon as root (it needs CAP_SYS_ADMIN)"
         }
         if error.isNoSuchFile || error.call == "setns" {
-            return "give the path of a network namespace that exists"
+            return "specify the path of an existing network namespace"
         }
         return "see the daemon's log"
     }

@@ -31,7 +31,7 @@ package struct HostUpstreams: Sendable {
             return upstreams(SavedText.text(try TextFile.bytes(path: path, bytesMax: 1 << 20)))
         } catch {
             logger.warning(
-                "the host's resolv.conf cannot be read",
+                "cannot read the host's resolv.conf",
                 metadata: ["error": "\(error)"]
             )
             return nil
@@ -72,7 +72,7 @@ package struct HostUpstreams: Sendable {
             watch = fresh
         } catch {
             logger.warning(
-                "the host's resolv.conf cannot be watched; SIGHUP reads it again",
+                "cannot watch the host's resolv.conf; SIGHUP reads it again",
                 metadata: ["error": "\(error)"]
             )
         }

@@ -110,7 +110,7 @@ package struct SandboxFiles: ~Copyable {
         if own != nil, (try? FileIdentity(path: path)) == own {
             throw FileProblem(
                 "\(kind) \(path)",
-                "it is this host's own",
+                "it is the host's own file",
                 "give the container a copy"
             )
         }
@@ -128,15 +128,15 @@ package struct SandboxFiles: ~Copyable {
 
     private func warnOfEdit(_ metadata: Logger.Metadata) {
         logger.warning(
-            "a container's file was changed by somebody else and is left as it is",
+            "a container's file was changed by another program and is not restored",
             metadata: metadata
         )
     }
 
     private static func advice(_ error: SystemError) -> String {
         if error.isDiskFull { return "free space there or in the state directory" }
-        if error.isNoSuchFile { return "make its folder, or leave the file out" }
-        return "give a file that can be written, or leave it out"
+        if error.isNoSuchFile { return "create its directory, or omit the file" }
+        return "specify a writable file, or omit it"
     }
 
     /// The address for a resolv.conf, which has no room for a port.

@@ -67,7 +67,7 @@ final class HeldPorts: Sendable {
     private static func reason(_ error: SystemError, _ port: NodePort) -> String {
         guard error.isAddressInUse else { return error.description }
         let holder = PortHolder.find(port)
-        return "\(holder.map { "\($0)" } ?? "another program") of this node has it;"
-            + " end that program, or publish another port"
+        return "already in use by \(holder.map { "\($0)" } ?? "another program");"
+            + " stop it, or publish another port"
     }
 }

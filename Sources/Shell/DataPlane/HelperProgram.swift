@@ -62,13 +62,14 @@ struct HelperProgram: Sendable {
             lines.removeLast()
         }
         // iptables begins with a warning if the machine has rules of both of its kinds.
-        let reason = lines.first { !$0.hasPrefix("# ") } ?? "it ended with status \(failure.status)"
+        let reason =
+            lines.first { !$0.hasPrefix("# ") } ?? "it exited with status \(failure.status)"
         if reason.hasPrefix("posix_spawnp"), let package = Self.packages[name] {
             return "\(name): \(reason); install \(package)"
         }
         // A device in another namespace can hold it too.
         if reason.contains("VNI already exists") {
-            return "\(command): \(reason) End the other program that uses this VXLAN number,"
+            return "\(command): \(reason) Stop the other program that uses this VXLAN id,"
                 + " or create the swarm with another --data-path-port"
         }
         return "\(command): \(reason)"

@@ -64,9 +64,9 @@ package enum APIClientError: Error, Hashable, Sendable, CustomStringConvertible 
     package var description: String {
         switch self {
         case .unreachable(let path, let cause): "no daemon answers at \(path) (\(cause))"
-        case .broken(let cause): "the daemon ended the exchange early (\(cause))"
-        case .timeout(let milliseconds): "the daemon gave no answer in \(milliseconds / 1000) s"
-        case .tooLarge(let bytesMax): "the answer is larger than \(bytesMax) bytes"
+        case .broken(let cause): "the daemon closed the connection early (\(cause))"
+        case .timeout(let milliseconds): "the daemon timed out after \(milliseconds / 1000) s"
+        case .tooLarge(let bytesMax): "the response is larger than \(bytesMax) bytes"
         }
     }
 }

@@ -262,9 +262,9 @@ package enum APIServerError: Error, Hashable, Sendable, CustomStringConvertible 
     package var description: String {
         switch self {
         case .alreadyServed(let path):
-            "\(path): another daemon answers here; stop it or choose another socket"
+            "\(path): already in use by another daemon; stop it or choose another socket"
         case .notASocket(let path):
-            "\(path): the file is no socket; remove it or choose another path"
+            "\(path): the file is not a socket; remove it or choose another path"
         case .cannotBind(let place, let cause): "\(place): cannot listen here: \(cause)"
         case .cannotRestrict(let path, let cause): "\(path): cannot set mode 0660: \(cause)"
         }

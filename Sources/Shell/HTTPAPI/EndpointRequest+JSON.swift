@@ -58,7 +58,7 @@ extension EndpointRequest {
         switch tie {
         case .sandbox, .pid: return
         case .none, .ttl:
-            throw reader.missing("sandbox", allowed: "a sandbox or a pid beside \(path)")
+            throw reader.missing("sandbox", allowed: "a sandbox or a pid together with \(path)")
         }
     }
 
@@ -117,7 +117,7 @@ extension EndpointRequest {
         if let need = needs.first(where: { $0.1 }) {
             throw reader.missing(
                 "service",
-                allowed: "a service's name beside \(reader.path(of: need.0))"
+                allowed: "a service's name together with \(reader.path(of: need.0))"
             )
         }
     }

@@ -110,10 +110,10 @@ final class HTTPConnection: ChannelDuplexHandler {
         case (.idle, HTTPParserError.headerOverflow), (.receiving, HTTPParserError.headerOverflow):
             refuse(
                 context,
-                .failure(431, "the head is larger than \(limits.headBytesMax) bytes")
+                .failure(431, "the headers are larger than \(limits.headBytesMax) bytes")
             )
         case (.idle, is HTTPParserError), (.receiving, is HTTPParserError):
-            refuse(context, .failure(400, "this is no HTTP request"))
+            refuse(context, .failure(400, "invalid HTTP request"))
         default: context.close(promise: nil)
         }
     }
@@ -206,7 +206,7 @@ final class HTTPConnection: ChannelDuplexHandler {
         timer?.cancel()
         phase = .answering(head, nil)
         guard let request = request(head, body) else {
-            send(.failure(400, "the path or query has a broken escape"), context)
+            send(.failure(400, "the path or query has an invalid escape"), context)
             return
         }
         let exchange = HTTPExchange(

@@ -62,7 +62,7 @@ extension ObjectReader {
             guard seen.insert(element).inserted else {
                 throw FieldError(
                     path: place,
-                    .wrong(found: "\(found) again", allowed: "each one once")
+                    .wrong(found: "\(found) again", allowed: "no duplicates")
                 )
             }
             guard index < Self.listCountMax else {

@@ -91,7 +91,7 @@ extension SandboxRequest {
         ) { NameRule.isName($0) ? $0 : nil }
         self.init(name: name, place: place, networks: networks)
         upstreams = try reader.upstreams("upstream", plural: "upstreams") ?? []
-        allow = try reader.list("allow", as: "an address or a block with zero host bits") {
+        allow = try reader.list("allow", as: "an address or a subnet with zero host bits") {
             CIDR($0)
         }
         isInternal = try reader.bool("internal") ?? false
@@ -167,7 +167,7 @@ package struct NetworkAttach: Hashable, Sendable {
         subnets = try reader.list(
             "subnet",
             plural: "subnets",
-            as: "a block such as 10.0.1.0/24 with zero host bits"
+            as: "a subnet such as 10.0.1.0/24 with zero host bits"
         ) { $0.contains("/") ? CIDR($0) : nil }
         try reader.finish()
     }

@@ -249,23 +249,23 @@ package enum RouteError: Error, Hashable, Sendable {
         case .method(let method, let allowed):
             var response = APIResponse.failure(
                 405,
-                "no method \(method) here; allowed are \(allowed.joined(separator: ", "))"
+                "method \(method) is not allowed; use \(allowed.joined(separator: ", "))"
             )
             response.headers.append(.init("Allow", allowed.joined(separator: ", ")))
             return response
-        case .body(let error): return .failure(400, "the body is no JSON: \(error)")
+        case .body(let error): return .failure(400, "the body is not valid JSON: \(error)")
         case .field(let error): return .failure(400, error.description)
         case .parameterUnknown(let name, let allowed):
             let list = allowed.isEmpty ? "none" : allowed.joined(separator: ", ")
-            return .failure(400, "query: unknown parameter \(name); allowed are \(list)")
+            return .failure(400, "query: unknown parameter \(name); expected one of \(list)")
         case .parameterTwice(let name):
-            return .failure(400, "query: \(name) is given twice; give it once")
+            return .failure(400, "query: \(name) is given more than once")
         case .parameterMissing(let name):
             return .failure(400, "query: \(name) is missing; add \(name)=VALUE")
         case .watch(let text):
             return .failure(
                 400,
-                "query: watch is \"\(text)\"; allowed is a whole number of 0 or more"
+                "query: watch is \"\(text)\"; expected an integer of 0 or more"
             )
         }
     }

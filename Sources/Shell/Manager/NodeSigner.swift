@@ -48,7 +48,7 @@ package final class NodeSigner: Sendable {
             return state.identity
         }
         guard let identity else {
-            return .failure(SessionRefusal(.later, "the external CA has much to do"))
+            return .failure(SessionRefusal(.later, "the external CA is busy"))
         }
         do throws(SystemError) {
             _ = try PinnedThread(name: "waggle-sign") { [self] in
@@ -60,7 +60,7 @@ package final class NodeSigner: Sendable {
             return nil
         } catch {
             state.withLock { $0.count -= 1 }
-            return .failure(SessionRefusal(.later, "the external CA cannot be asked: \(error)"))
+            return .failure(SessionRefusal(.later, "cannot reach the external CA: \(error)"))
         }
     }
 }
@@ -93,7 +93,7 @@ extension Cluster {
                 let subject = CertificateSubject(node, as: role, in: id)
                 let root = try OpenSSL.Certificate(pem: signingRoot)
                 guard let place = SigningServer(server) else {
-                    throw SigningFault("\(server) is no https URL", isPassing: false)
+                    throw SigningFault("\(server) is not an https URL", isPassing: false)
                 }
                 let text = try place.sign(
                     request,

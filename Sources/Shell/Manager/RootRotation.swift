@@ -41,7 +41,7 @@ extension RootCA {
             throw fault
         } catch {
             throw RootFault(
-                "the CA certificate cannot be used: \(error); give one that may sign others with "
+                "the CA certificate cannot be used: \(error); pass a certificate that may sign others to "
                     + "--ca-cert, and its unencrypted ECDSA key on P-256 with --ca-key"
             )
         }

@@ -23,7 +23,7 @@ extension Cluster {
             wanted = try CertificateRequest(pem: request)
         } catch {
             return .failure(
-                SessionRefusal(.invalid, "the certificate request is no good: \(error)")
+                SessionRefusal(.invalid, "invalid certificate request: \(error)")
             )
         }
         do {

@@ -58,7 +58,7 @@ struct SigningServer {
         let bytes: [UInt8]
         do {
             bytes = try post(body.bytes, as: identity, trusting: root)
-        } catch { throw SigningFault("\(url) cannot be asked: \(error)", isPassing: true) }
+        } catch { throw SigningFault("cannot reach \(url): \(error)", isPassing: true) }
         guard let reply = try? HTTPReply(parsing: bytes) else {
             throw SigningFault("\(url) does not answer as CFSSL does", isPassing: false)
         }
@@ -83,7 +83,7 @@ struct SigningServer {
         trusting root: OpenSSL.Certificate
     ) throws -> [UInt8] {
         guard let address = HostNames.addresses(of: host, isV4Only: false).first else {
-            throw SigningFault("its name has no address", isPassing: true)
+            throw SigningFault("its name does not resolve", isPassing: true)
         }
         let own = try OpenSSL.Certificate.all(pem: identity.certificate)
         let context = try TLSContext(

@@ -64,7 +64,7 @@ package struct SwarmFolder: Sendable {
             throw Damaged(description: "\(file): \(error); restore it from a backup")
         }
         guard let format = document["format"]?.intValue, format <= Self.format else {
-            throw Damaged(description: "\(file) is of a newer version; start that one")
+            throw Damaged(description: "\(file) was written by a newer version; start that version")
         }
         guard let member = Self.member(document) else {
             throw Damaged(description: "\(file) is incomplete; restore it from a backup")

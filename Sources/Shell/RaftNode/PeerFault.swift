@@ -19,9 +19,9 @@ extension PeerFault: CustomStringConvertible {
         switch self {
         case .system(let error): "\(error)"
         case .tls(.certificate(let number)) where TLSFault.isOfTime(number):
-            "its certificate is not valid at this machine's time; set the clocks of both right"
+            "its certificate is not valid at this machine's time; synchronise the clocks of both machines"
         case .tls(let fault): "\(fault)"
-        case .refused: "it does not take this node for a manager"
+        case .refused: "it does not accept this node as a manager"
         }
     }
 }

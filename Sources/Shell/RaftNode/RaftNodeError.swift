@@ -28,19 +28,19 @@ package enum RaftNodeError: Error, Hashable, Sendable {
 extension RaftNodeError: CustomStringConvertible {
     package var description: String {
         switch self {
-        case .busy(let limit): "\(limit) commands wait; ask again later"
+        case .busy(let limit): "\(limit) commands are waiting; try again later"
         case .stopped: "it was stopped"
         case .refused(let refusal): "refused, nothing was done: \(refusal)"
-        case .superseded: "another leader's entry took its place, nothing was done; ask again"
-        case .unknown: "it may have been done or not; look before asking again"
-        case .unreadable(let verdict): "not readable now: \(verdict); ask again"
+        case .superseded: "another leader's entry took its place, nothing was done; try again"
+        case .unknown: "the outcome is unknown; check before you try again"
+        case .unreadable(let verdict): "not readable now: \(verdict); try again"
         case .journal(.system(let error)), .system(let error):
             "\(error)\(Self.advice(error).map { "; \($0)" } ?? "")"
         case .journal(let error): "\(error)"
         case .damagedAlone(let what):
             "\(what); no other manager has it: copy the directory, then restore a backup"
         case .state(let what): "\(what); move the directory away and join again"
-        case .fault(let fault): "what cannot be: \(fault); keep the folder and report it"
+        case .fault(let fault): "internal error: \(fault); keep the directory and report it"
         case .halted(let index, let halt):
             "stopped at entry \(index.raw): \(halt); start the version that the other managers run"
         }
@@ -48,10 +48,12 @@ extension RaftNodeError: CustomStringConvertible {
 
     /// What an operator can do about a call that failed.
     private static func advice(_ error: SystemError) -> String? {
-        if error.isNotPermitted { return "give the folder to the user that runs this" }
+        if error.isNotPermitted { return "make the daemon's user the owner of the directory" }
         if error.isReadOnly { return "mount it writable" }
         if error.isDiskFull { return "free some space, then start again" }
-        if error.isAddressInUse { return "another process listens there; stop it first" }
+        if error.isAddressInUse {
+            return "the port is already in use; stop the other process first"
+        }
         if error.isInputOutput { return "the disk is failing: replace it" }
         return nil
     }

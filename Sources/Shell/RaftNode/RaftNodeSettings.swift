@@ -107,13 +107,13 @@ package struct RaftNodeStatus: Hashable, Sendable {
     package func advice(in cluster: ClusterIdentity) -> [String] {
         strangers.sorted { $0.key < $1.key }.map { id, other in
             guard other.high == cluster.high, other.low == cluster.low else {
-                return "node \(id.raw) is of another cluster and is not heard"
+                return "node \(id.raw) belongs to another cluster and is ignored"
             }
             return other.epoch < cluster.epoch
-                ? "node \(id.raw) is of epoch \(other.epoch), before the cluster was begun anew as epoch "
-                    + "\(cluster.epoch), and is not heard; stop it and let it join with an empty folder"
-                : "node \(id.raw) is of epoch \(other.epoch): the cluster was begun anew without this "
-                    + "manager, which is of epoch \(cluster.epoch); stop it and let it join with an empty folder"
+                ? "node \(id.raw) has epoch \(other.epoch), from before the cluster was recovered as epoch "
+                    + "\(cluster.epoch), and is ignored; stop it and let it join with an empty directory"
+                : "node \(id.raw) has epoch \(other.epoch): the cluster was recovered without this "
+                    + "manager, which has epoch \(cluster.epoch); stop it and let it join with an empty directory"
         }
     }
 }

@@ -88,9 +88,9 @@ package enum HTTPClientError: Error, Hashable, Sendable, CustomStringConvertible
     package var description: String {
         switch self {
         case .unreachable(let path, let cause): "nothing answers at \(path) (\(cause))"
-        case .broken(let cause): "the connection ended early (\(cause))"
-        case .timeout(let milliseconds): "no answer in \(milliseconds) ms"
-        case .tooLarge(let bytesMax): "the answer is larger than \(bytesMax) bytes"
+        case .broken(let cause): "the connection was closed early (\(cause))"
+        case .timeout(let milliseconds): "timeout after \(milliseconds) ms"
+        case .tooLarge(let bytesMax): "the response is larger than \(bytesMax) bytes"
         case .cancelled: "the request was cancelled"
         }
     }

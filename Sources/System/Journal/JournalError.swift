@@ -47,23 +47,23 @@ extension JournalError: CustomStringConvertible {
     package var description: String {
         switch self {
         case .system(let error): "\(error)"
-        case .inUse(let path): "\(path): another process has this journal; stop it first"
+        case .inUse(let path): "\(path): the journal is in use by another process; stop it first"
         case .file(let name, let fault): "\(name): \(fault)"
         case .identityLost:
-            "node.id: there is none, but there are segments; put it back from a copy"
+            "node.id: missing although there are segments; restore it from a copy"
         case .permissions(let name, let mode):
             "\(name): others may read it (mode \(String(mode, radix: 8))); chmod 600"
         case .locked(let name): "\(name): it needs the swarm's unlock key"
         case .otherUnlockKey(let name): "\(name): this unlock key does not open it"
         case .damaged(let damage): "\(damage)"
-        case .poisoned: "a write failed before; start again"
+        case .poisoned: "an earlier write failed; restart the daemon"
         case .full: "no space for another segment; free some"
         case .tooLarge(let bytes, let limit):
             "an entry of \(bytes) bytes; a segment takes \(limit)"
         case .gap(let expected, let got): "entry \(got) where \(expected) has to be"
         case .absent(let index): "entry \(index) is not in the log"
         case .sealed(let index, let key):
-            "entry \(index): key \(key) does not open it; put the right key file back"
+            "entry \(index): key \(key) does not open it; restore the right key file"
         case .snapshot(let name, let fault): "\(name): \(fault)"
         }
     }

@@ -104,8 +104,8 @@ extension ZoneTextFault: CustomStringConvertible {
         switch self {
         case .fileBytes, .lineBytes, .recordBytes, .records, .strings, .includes: limitText
         case .controlByte(let byte): "byte \(byte) is a control character; remove it"
-        case .parenthesis: "a parenthesis has no partner; close it or remove it"
-        case .quote: "a quotation mark has no partner in its line; close it or write \\\""
+        case .parenthesis: "unmatched parenthesis; close it or remove it"
+        case .quote: "unmatched quotation mark; close it or write \\\""
         case .quotedWord(let text): "\(text) may not be quoted here; remove the quotation marks"
         case .escape: "a backslash is followed by no character; write \\X or \\DDD up to 255"
         case .curlyQuote: "a typographic quotation mark; write \""
@@ -115,7 +115,8 @@ extension ZoneTextFault: CustomStringConvertible {
         case .directiveValue("$GENERATE"): "$GENERATE needs FIRST-LAST OWNER TYPE DATA"
         case .directiveValue(let text): "\(text) needs exactly one value"
         case .unreadable(let path, let why): "\(path) cannot be included: \(why); correct the path"
-        case .series(let text): "\(text) is no part of a series; write 1-9, 1-9/2, $ or ${0,3,d}"
+        case .series(let text):
+            "\(text) is not a valid $GENERATE range or modifier; write 1-9, 1-9/2, $ or ${0,3,d}"
         case .originMissing, .root, .empty, .outside, .authorityBelow, .authorityTwice: zoneText
         case .dotMissing(let text, let origin):
             "\(text) has no last dot and so means \(text).\(origin); write \(text)."
@@ -125,7 +126,7 @@ extension ZoneTextFault: CustomStringConvertible {
         case .recordClass(let text): "the class is \(text); write IN or nothing"
         case .typeMissing: "the type is missing; write OWNER [TTL] [IN] TYPE DATA"
         case .typeUnknown(let text):
-            "\(text) is no type of the DNS; remove the record or write TYPEn \\# LENGTH HEX"
+            "\(text) is not a record type; remove the record or write TYPEn \\# LENGTH HEX"
         case .typeMeta(let type): "no zone can hold \(type); remove the record"
         case .typeGenericOnly(let type): "\(type) is read only as \\# LENGTH HEX"
         case .generic(let type): "\\# LENGTH HEX does not describe a record of type \(type)"
@@ -167,7 +168,7 @@ extension ZoneTextFault: CustomStringConvertible {
         case .includes(let limit):
             "more than \(limit) files are included; see whether one includes itself"
         case .fileBytes(let have, let limit):
-            "\(have) bytes, allowed are \(limit); split the file"
+            "\(have) bytes, the limit is \(limit); split the file"
         case .lineBytes(let limit): "the line is longer than \(limit) bytes; split it with ( )"
         case .recordBytes(let limit): "the record is longer than \(limit) bytes; shorten it"
         case .records(let limit): "more than \(limit) records; split the file"

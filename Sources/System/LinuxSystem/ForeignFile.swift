@@ -81,7 +81,7 @@ package struct ForeignFile: ~Copyable {
         var status = stat()
         if unsafe fstat(file.raw, &status) != 0 { throw .last("fstat \(place.path)") }
         guard status.st_mode & S_IFMT == S_IFREG else {
-            throw SystemError("open \(place.path), which is no regular file", code: EINVAL)
+            throw SystemError("open \(place.path), which is not a regular file", code: EINVAL)
         }
         self.place = place
         self.file = file

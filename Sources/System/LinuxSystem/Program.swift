@@ -142,7 +142,7 @@ package enum Program {
         var chunk = [UInt8](repeating: 0, count: 65_536)
         while open.contains(where: { $0.fd >= 0 }) {
             let rest = end.milliseconds(since: Clock.now())
-            if rest == 0 { return "it did not end in time" }
+            if rest == 0 { return "it timed out" }
             let ready = unsafe poll(&open, nfds_t(open.count), Int32(clamping: rest))
             if ready < 0, errno != EINTR { return SystemError.last("poll").description }
             if ready <= 0 { continue }

@@ -17,7 +17,7 @@ package struct ContainerList: Sendable {
         filters = try Filters(request, allowed: nil)
         for text in filters.values("publish") + filters.values("expose")
         where PortBinding.ports(text) == nil {
-            throw DockerFault(400, "invalid filter: \(text) is no port or range of ports")
+            throw DockerFault(400, "invalid filter: \(text) is not a port or a range of ports")
         }
         for text in filters.values("is-task") where !["true", "1", "false", "0"].contains(text) {
             throw DockerFault(400, "invalid filter 'is-task=\(text)'")

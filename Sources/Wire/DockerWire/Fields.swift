@@ -63,7 +63,7 @@ struct Fields {
             return try object.bytes(key) ?? []
         } catch {
             // They may be a secret, which no answer repeats.
-            throw DockerFault(400, "invalid JSON: \(key): wanted a text in base64")
+            throw DockerFault(400, "invalid JSON: \(key): wanted a base64 string")
         }
     }
 

@@ -20,7 +20,7 @@ extension SpecReview {
         if DeviceMapping.all(in: list) == nil {
             throw Self.invalid(
                 ServiceLabel.devices,
-                "it is no list of devices",
+                "it is not a list of devices",
                 example: "/dev/dri,/dev/ttyUSB0:/dev/zigbee"
             )
         }
@@ -85,7 +85,7 @@ extension SpecReview {
         guard isValid, (1...64).contains(names.count) else {
             throw Self.invalid(
                 ServiceLabel.after,
-                "it is no list of services",
+                "it is not a list of services",
                 example: "db,migrate"
             )
         }
@@ -119,7 +119,7 @@ extension SpecReview {
             }
             guard !named.isEmpty else { throw invalid("it names no published port of the service") }
             guard PortLimit.blocks(in: entry.value) != nil else {
-                throw invalid("it is no list of addresses and subnets")
+                throw invalid("it is not a list of addresses and subnets")
             }
             if named.contains(where: { $0.mode == .host }),
                 spec.attachments.contains(where: { network(of: $0)?.spec.isOverlay == false })

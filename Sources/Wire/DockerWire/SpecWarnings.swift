@@ -127,7 +127,7 @@ extension SpecReview {
             (
                 "aliases",
                 !isOnHost && aliases.contains { (try? DomainName($0)) == nil || $0.contains(" ") },
-                "one of them is no DNS name"
+                "one of them is not a DNS name"
             ),
             (
                 "ports: mode host", isClosed && spec.ports.contains { $0.mode == .host },
@@ -171,7 +171,7 @@ extension ContainerSpec {
             ("Configs.Runtime", configs.contains(where: \.isForRuntime), "it is for Windows"),
             (
                 "dns", (dns?.nameservers ?? []).contains { IPAddress($0) == nil },
-                "one of its entries is no IP address"
+                "one of its entries is not an IP address"
             ),
             (
                 "extra_hosts",

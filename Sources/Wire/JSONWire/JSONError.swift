@@ -31,19 +31,19 @@ extension JSONError.Reason {
     fileprivate var text: String {
         switch self {
         case .tooLarge(let bytes, let limit):
-            "the document has \(bytes) bytes, allowed are \(limit)"
+            "the document has \(bytes) bytes, the limit is \(limit)"
         case .tooDeep(let limit): "nested deeper than \(limit) levels"
         case .tooManyValues(let limit): "more than \(limit) values"
         case .ended: "the document ends too early"
         case .unexpected(let byte, let wanted):
             "found \(JSONError.shown(byte)), wanted \(wanted)"
         case .trailing(let byte): "found \(JSONError.shown(byte)), wanted the end of the document"
-        case .duplicateKey(let key): "the key \"\(key.onOneLine)\" stands twice in one object"
-        case .badEscape: "a backslash starts no JSON escape"
-        case .badNumber: "this is no JSON number"
+        case .duplicateKey(let key): "the key \"\(key.onOneLine)\" appears twice in one object"
+        case .badEscape: "invalid escape sequence"
+        case .badNumber: "invalid number"
         case .badUTF8: "the text is not UTF-8"
         case .control(let byte):
-            "control character \(JSONError.shown(byte)) in a text; write it as an escape"
+            "control character \(JSONError.shown(byte)) in a string; write it as an escape"
         }
     }
 }

@@ -23,14 +23,14 @@ package struct FieldError: Error, Hashable, Sendable, CustomStringConvertible {
     package var description: String {
         let place = path.isEmpty ? "the document" : path.onOneLine
         switch problem {
-        case .missing(let allowed): return "\(place): missing; allowed is \(allowed)"
+        case .missing(let allowed): return "\(place): missing; expected \(allowed)"
         case .wrong(let found, let allowed):
-            return "\(place): found \(found); allowed is \(allowed)"
+            return "\(place): found \(found); expected \(allowed)"
         case .unknownKey(let allowed) where allowed.isEmpty:
             return "\(place): unknown key; no key is allowed here"
         case .unknownKey(let allowed):
-            return "\(place): unknown key; allowed are \(allowed.joined(separator: ", "))"
-        case .conflict(let other): return "\(place): cannot stand beside \(other); give one of them"
+            return "\(place): unknown key; expected one of \(allowed.joined(separator: ", "))"
+        case .conflict(let other): return "\(place): cannot be combined with \(other)"
         }
     }
 }
@@ -73,7 +73,7 @@ package struct ObjectReader: Sendable {
     /// Throws: `FieldError` unless the value is a string.
     package mutating func string(_ key: String) throws(FieldError) -> String? {
         guard let value = value(key) else { return nil }
-        guard case .string(let text) = value else { throw wrong(key, value, "a text") }
+        guard case .string(let text) = value else { throw wrong(key, value, "a string") }
         return text
     }
 
@@ -97,7 +97,7 @@ package struct ObjectReader: Sendable {
     ) throws(FieldError) -> Int? {
         guard let value = value(key) else { return nil }
         guard let int = value.intValue, range.contains(int) else {
-            let wanted = "a whole number from \(range.lowerBound) to \(range.upperBound)"
+            let wanted = "an integer from \(range.lowerBound) to \(range.upperBound)"
             throw wrong(key, value, wanted)
         }
         return int
@@ -128,13 +128,15 @@ package struct ObjectReader: Sendable {
         }
         guard let value = value(key) else { return nil }
         if case .string(let text) = value { return [text] }
-        guard case .array(let elements) = value else { throw wrong(key, value, "a list of texts") }
+        guard case .array(let elements) = value else {
+            throw wrong(key, value, "a list of strings")
+        }
         var texts: [String] = []
         for (index, element) in elements.enumerated() {
             guard case .string(let text) = element else {
                 throw FieldError(
                     path: "\(path(of: key))[\(index)]",
-                    .wrong(found: element.shown, allowed: "a text")
+                    .wrong(found: element.shown, allowed: "a string")
                 )
             }
             texts.append(text)

@@ -31,7 +31,7 @@ package struct TolerantObject: Sendable {
 
     package func string(_ key: String) throws(FieldError) -> String? {
         guard let value = self[key] else { return nil }
-        guard case .string(let text) = value else { throw wrong(key, value, "a text") }
+        guard case .string(let text) = value else { throw wrong(key, value, "a string") }
         return text
     }
 
@@ -48,7 +48,7 @@ package struct TolerantObject: Sendable {
     ) throws(FieldError) -> Integer? {
         guard let value = self[key] else { return nil }
         guard case .number(let number) = value, let integer = Integer(number.text) else {
-            throw wrong(key, value, "a whole number from \(type.min) to \(type.max)")
+            throw wrong(key, value, "an integer from \(type.min) to \(type.max)")
         }
         return integer
     }
@@ -65,7 +65,7 @@ package struct TolerantObject: Sendable {
     package func bytes(_ key: String) throws(FieldError) -> [UInt8]? {
         guard let value = self[key] else { return nil }
         guard case .string(let text) = value, let bytes = Base64.decode(text) else {
-            throw wrong(key, value, "a text in base64")
+            throw wrong(key, value, "a base64 string")
         }
         return bytes
     }
@@ -87,7 +87,7 @@ package struct TolerantObject: Sendable {
         var texts: [String] = []
         for element in try array(key) {
             guard case .string(let text) = element else {
-                throw wrong(key, element, "a list of texts")
+                throw wrong(key, element, "a list of strings")
             }
             texts.append(text)
         }
@@ -111,7 +111,7 @@ package struct TolerantObject: Sendable {
             switch member.value {
             case .string(let text): texts.append((member.key, text))
             case .null: texts.append((member.key, ""))
-            default: throw object.wrong(member.key, member.value, "a text")
+            default: throw object.wrong(member.key, member.value, "a string")
             }
         }
         return texts

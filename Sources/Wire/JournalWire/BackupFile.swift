@@ -216,7 +216,8 @@ extension BackupFile.Fault: CustomStringConvertible {
         switch self {
         case .head(let fault): "byte 0: \(fault)"
         case .record(let offset): "byte \(offset): the record that begins there is damaged"
-        case .length(let offset): "byte \(offset): it was cut off there, or goes on"
+        case .length(let offset):
+            "byte \(offset): the file is truncated there, or has trailing data"
         }
     }
 }

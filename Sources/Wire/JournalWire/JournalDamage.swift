@@ -63,12 +63,12 @@ extension FileFault: CustomStringConvertible {
     package var description: String {
         switch self {
         case .short(let needed, let have): "\(have) bytes where \(needed) have to be"
-        case .notOurs: "no file of a journal"
+        case .notOurs: "not a journal file"
         case .version(let version):
             "format \(version); this program knows \(JournalFormat.version)"
-        case .checksum: "the checksum is another"
-        case .foreign: "it is another node's or cluster's"
-        case .misnamed: "its name is another file's"
+        case .checksum: "checksum mismatch"
+        case .foreign: "it belongs to another node or cluster"
+        case .misnamed: "its name does not match its content"
         }
     }
 }

@@ -17,7 +17,7 @@ extension SnapshotFault: CustomStringConvertible {
         case .missing: "there is no file"
         case .header(let fault): "header: \(fault)"
         case .piece(let number, let offset): "piece \(number) at byte \(offset) is damaged"
-        case .length(let offset): "it was cut off at byte \(offset), or continues there"
+        case .length(let offset): "it is truncated at byte \(offset), or has trailing data"
         case .sealed(let number, let offset):
             "no key opens piece \(number) at byte \(offset)"
         }

@@ -25,7 +25,7 @@ struct NodeSpaces: Sendable {
         let legs = try addresses.map { text in
             guard let address = InterfaceIP("\(text)/24"),
                 let network = OverlayID("net\(text.split(separator: ".")[2])")
-            else { throw HarnessError("\(text) is no address") }
+            else { throw HarnessError("\(text) is not an IP address") }
             return ContainerLeg(network: network, address: address)
         }
         guard let id = OverlayID("box\(number)"),

@@ -57,7 +57,7 @@ struct ProgramTests {
     func limits() async {
         let endless = await Self.run("exec yes", outputBytesMax: 100_000)
         #expect(endless == .failure(Self.failure(-1, "it printed more than 100000 bytes")))
-        let late = Self.failure(-1, "it did not end in time")
+        let late = Self.failure(-1, "it timed out")
         #expect(await Self.run("exec sleep 600", seconds: 1) == .failure(late))
         // It has closed what its caller reads.
         let silent = await Self.run("exec sleep 600 > /dev/null 2>&1", seconds: 1)

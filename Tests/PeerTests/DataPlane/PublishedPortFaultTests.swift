@@ -127,7 +127,7 @@ struct PublishedPortFaultTests {
                 let problems = try #require(await plane.setServices([:], ports: ports))
                 #expect(problems.map(\.subject) == [.port(port)])
                 let reason = problems.first?.description ?? ""
-                let holder = "port 9090/tcp: python3 (pid \(server.pid)) of this node has it;"
+                let holder = "port 9090/tcp: already in use by python3 (pid \(server.pid));"
                 #expect(reason.hasPrefix(holder), "\(reason)")
                 #expect(try await Caller.ask(nodes.client, "192.0.2.1") == "1@192.0.2.3")
                 let own = try await Caller.ask(nodes.client, "192.0.2.1", port: 9090)

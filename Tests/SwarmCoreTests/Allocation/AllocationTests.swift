@@ -264,7 +264,7 @@ struct AllocationTests {
         #expect(cluster.state.service(second)?.reason?.code == .portTaken)
         #expect(
             cluster.state.service(second)?.reason?.text
-                == "port 30000/tcp is taken by service a"
+                == "port 30000/tcp is already in use by service a"
         )
         try cluster.apply(.removeTask(task))
         try cluster.allocate()

@@ -49,7 +49,7 @@ struct DispatchLogTests {
         #expect(
             reception.logLines == [
                 "end: no log from node node-a: it is not connected",
-                "end: no log from node node-a: the connection to it ended",
+                "end: no log from node node-a: the connection was closed",
                 "end: no log from node node-a: it did not send the log",
             ]
         )

@@ -96,7 +96,7 @@ struct UpdateTests {
         #expect(cluster.state.images(of: web) == ["app:1": 4])
         let service = try #require(cluster.state.service(web))
         #expect(service.updateStatus?.state == .paused)
-        #expect(service.updateStatus?.message.contains("failed or ended early") == true)
+        #expect(service.updateStatus?.message.contains("failed or exited early") == true)
         #expect(service.reason?.code == .updateWaits)
         let count = cluster.proposed.count
         try cluster.run(for: .seconds(600), step: .seconds(1))

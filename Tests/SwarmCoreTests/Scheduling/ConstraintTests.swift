@@ -70,7 +70,7 @@ struct ConstraintTests {
             ("node.role in (a,)", "value '' is invalid"),
             ("node.role in ()", "value '' is invalid"),
             ("node.role == a,b", "value 'a,b' is invalid"),
-            ("node.labels.x > many", "value 'many' is no whole number"),
+            ("node.labels.x > many", "value 'many' is not an integer"),
         ]
     )
     func faults(_ text: String, message: String) {

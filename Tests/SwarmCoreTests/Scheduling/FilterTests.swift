@@ -56,13 +56,13 @@ struct FilterCase: Sendable, CustomTestStringConvertible {
     static let all: [FilterCase] = [
         FilterCase(
             "processors",
-            "insufficient resources on 1 node); closest is poor: 1.5 CPUs too few",
+            "insufficient resources on 1 node); closest is poor: it needs 1.5 more CPUs",
             need: { $0.task.resources = reserve { $0.nanoCPUs = 2_000_000_000 } },
             have: { $0.resources?.nanoCPUs = 500_000_000 }
         ),
         FilterCase(
             "memory",
-            "insufficient resources on 1 node); closest is poor: 512 MiB of memory too few",
+            "insufficient resources on 1 node); closest is poor: it needs 512 MiB more memory",
             need: { $0.task.resources = reserve { $0.memoryBytes = 1 << 30 } },
             have: { $0.resources?.memoryBytes = 512 << 20 }
         ),

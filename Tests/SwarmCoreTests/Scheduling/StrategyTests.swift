@@ -99,7 +99,7 @@ struct StrategyTests {
     func unknown() throws {
         var cluster = try nodes(0)
         let message =
-            "label waggle.strategy: 'tidy' is no placement strategy; there are spread, binpack and random"
+            "label waggle.strategy: 'tidy' is not a placement strategy; use spread, binpack or random"
         var service = TestCluster.spec("web")
         service.annotations.labels["waggle.strategy"] = "tidy"
         let id = try #require(ServiceID("web"))

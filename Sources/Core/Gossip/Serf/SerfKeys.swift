@@ -48,7 +48,7 @@ package enum SerfKeyFailure: Hashable, Sendable {
         case .unknown: "that key is not installed"
         case .inUse: "the key in use cannot be removed"
         case .tooMany: "too many keys are installed"
-        case .notSaved: "the change could not be written down"
+        case .notSaved: "cannot store the change"
         }
     }
 }

@@ -67,12 +67,12 @@ package struct FilePlan: Sendable {
             }
             let old = registry.sandboxes[sandbox.name]
             if old?.origin == .command {
-                throw Clash("\(key).name", sandbox.name, "added by command already")
+                throw Clash("\(key).name", sandbox.name, "already added by a command")
             }
             let other = registry.occupant(of: sandbox.place).flatMap { registry.sandboxes[$0] }
             let isAnyPort = !sandbox.place.clashes(with: sandbox.place)
             if other?.origin == .command || !isAnyPort && !places.insert(sandbox.place).inserted {
-                throw Clash(key, sandbox.name, "at a place that another sandbox has")
+                throw Clash(key, sandbox.name, "at the address of another sandbox")
             }
             if let old, old.place == sandbox.place, old.redirect == sandbox.redirect {
                 kept.insert(sandbox.name)
@@ -104,10 +104,10 @@ package struct FilePlan: Sendable {
             if wanted[endpoint.id] != nil { throw Clash(key, endpoint.id, "named twice") }
             let old = registry.endpoints[endpoint.id]
             if old?.origin == .command {
-                throw Clash(key, endpoint.id, "added by command already")
+                throw Clash(key, endpoint.id, "already added by a command")
             }
             if registry.hasName(of: endpoint, from: .command) {
-                throw Clash("\(key).name", "\(endpoint.name)", "added by command already")
+                throw Clash("\(key).name", "\(endpoint.name)", "already added by a command")
             }
             if let old {
                 // The file does not define age and draining, so these stay.
@@ -120,7 +120,7 @@ package struct FilePlan: Sendable {
                 let isKept = registry.sandboxes[name] != nil && !sandboxes.removed.contains(name)
                 guard isKept || sandboxes.added.contains(where: { $0.name == name }) else {
                     throw Clash(
-                        "\(key).sandbox: there is no sandbox \(name); name one of the file's"
+                        "\(key).sandbox: there is no sandbox \(name); use one that the file defines"
                     )
                 }
             }

@@ -98,7 +98,7 @@ package struct ResolvConf: Hashable, Sendable {
         // sortlist orders addresses inside glibc and does not concern a forwarder.
         case "sortlist": otherLines.append(Self.trimmed(line))
         default:
-            warn(number, "\(keyword) is no keyword")
+            warn(number, "\(keyword) is not a keyword")
             otherLines.append(Self.trimmed(line))
         }
     }
@@ -108,7 +108,7 @@ package struct ResolvConf: Hashable, Sendable {
         if words.count > 1 { warn(number, "nameserver has more than one address; all are used") }
         for word in words {
             guard let server = NameServer(word) else {
-                warn(number, "\(word) is no address")
+                warn(number, "\(word) is not an IP address")
                 invalidServers.append(String(word))
                 continue
             }
@@ -125,7 +125,7 @@ package struct ResolvConf: Hashable, Sendable {
         searchWords = []
         for word in words {
             guard let name = try? DomainName(word) else {
-                warn(number, "\(word) is no domain name")
+                warn(number, "\(word) is not a domain name")
                 continue
             }
             if name.isRoot || search.contains(name) { continue }

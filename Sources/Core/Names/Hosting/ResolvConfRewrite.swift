@@ -73,7 +73,7 @@ package struct ResolvConfRewrite: Hashable, Sendable {
         for server in old.nameServers {
             let address = server.endpoint.address
             if choices.count == serversMax {
-                warnings.append("\(address) is left out: \(serversMax) servers are asked at most")
+                warnings.append("\(address) is ignored: the limit is \(serversMax) servers")
             } else {
                 let isHosts = address.isLoopback || hostServers.contains(address)
                 choices.append(

@@ -87,7 +87,7 @@ extension SandboxKeeper {
             Self(
                 .other,
                 error: "sandbox \(sandbox) serves this namespace: Address already in use",
-                advice: "stop what listens there or choose another address"
+                advice: "stop the program that uses it or choose another address"
             )
         }
 

@@ -300,7 +300,7 @@ package struct SandboxKeeper: ~Copyable, Engine {
         }.map { $0.sandbox.name }.sorted()
         let reason =
             pids.count == 1
-            ? "process \(pids.min() ?? 0) has ended" : "\(pids.count) processes have ended"
+            ? "process \(pids.min() ?? 0) has exited" : "\(pids.count) processes have exited"
         lose(names, processes: pids.sorted(), because: reason, at: now)
     }
 

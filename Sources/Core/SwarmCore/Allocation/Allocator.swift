@@ -120,7 +120,7 @@ package struct Allocator: Sendable {
             }
             let number = numbers.popFirst()
             if let number, draft.numbers[number] != nil {
-                return .failure(lack(.noFreeNetworkNumber, "VXLAN number \(number) is taken"))
+                return .failure(lack(.noFreeNetworkNumber, "VXLAN id \(number) is already in use"))
             }
             guard let subnet = draft.subnet(block, config, number: number) else {
                 return .failure(lack(.noFreeNetworkNumber, "no free VXLAN number"))
@@ -187,7 +187,8 @@ package struct Allocator: Sendable {
         }
         if let taken, let owner = draft.ports[taken.key] {
             let name = state.service(owner)?.name ?? owner.description
-            let text = "port \(taken.published)/\(taken.transport) is taken by service \(name)"
+            let text =
+                "port \(taken.published)/\(taken.transport) is already in use by service \(name)"
             return .failure(lack(.portTaken, text))
         }
         draft.take(ports.filter { $0.published > 0 }, for: service.id)
@@ -199,7 +200,7 @@ package struct Allocator: Sendable {
                     && old.target == port.target && draft.ports[old.key] == nil
             }
             guard let number = before?.published ?? draft.nextPort(port.transport) else {
-                return .failure(lack(.noFreePort, "no free port of 30000-32767/\(port.transport)"))
+                return .failure(lack(.noFreePort, "no free port in 30000-32767/\(port.transport)"))
             }
             ports[place].published = number
             draft.take([ports[place]], for: service.id)

@@ -4,7 +4,7 @@ import Base
 extension Dispatch {
     mutating func want(_ id: LogID, _ task: TaskID, _ query: LogQuery, at now: Moment) {
         guard let node = query.node ?? state.find(task)?.value.node else {
-            return put(.endLog(id, "task \(task) is on no node"))
+            return put(.endLog(id, "task \(task) is not assigned to a node"))
         }
         let limit = now.advanced(milliseconds: Rules.greetingMilliseconds)
         logs[id] = LogRequest(node: node, link: nil, limit: limit)
@@ -42,7 +42,7 @@ extension Dispatch {
 
     mutating func openLog(_ id: LogID, on link: LinkID, _ node: NodeID) {
         guard let log = logs[id], log.node == node, log.link == nil else {
-            return refuse(link, .invalid, "nobody waits for this log")
+            return refuse(link, .invalid, "this log was not requested")
         }
         logs[id]?.link = link
         use(link, as: .log(id), until: .distantFuture)

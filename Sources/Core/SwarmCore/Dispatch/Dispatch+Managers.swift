@@ -57,7 +57,7 @@ extension Dispatch {
         guard !isBlacklisted(peer.node) else { return refuse(id, .removed, Self.removal) }
         let owner = state.managers.first { $0.manager?.raftID == status.raftID }
         guard status.raftID.raw != 0, owner.map({ $0.id == peer.node }) ?? true else {
-            let reason = "the number \(status.raftID.raw) in the managers' log is another node's"
+            let reason = "the Raft id \(status.raftID.raw) is already in use by another node"
             return refuse(id, .invalid, reason)
         }
         let hasLeader = isLeading || leader.id != nil
@@ -84,8 +84,8 @@ extension Dispatch {
     mutating func sendOn(_ id: LinkID) {
         let reason =
             leader.id == nil
-            ? "the managers have no leader now; more than half of them have to be up"
-            : "another manager leads"
+            ? "the swarm has no leader; a quorum of more than half of the managers must be up"
+            : "another manager is the leader"
         refuse(id, .elsewhere, reason, leader: leader.address(in: state))
     }
 
@@ -100,8 +100,8 @@ extension Dispatch {
 
     static let removal = "the node was removed from the swarm"
     static let isNoManager =
-        "the node is no manager, or not any more; \"docker node promote\" makes it one"
-    static let isMisplaced = "the connection is not for such a message"
+        "the node is not a manager; \"docker node promote\" makes it one"
+    static let isMisplaced = "unexpected message on this connection"
 }
 
 extension Node {

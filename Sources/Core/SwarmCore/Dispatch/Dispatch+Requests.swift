@@ -211,12 +211,12 @@ extension Dispatch {
         if case .attachments(let node) = item.key { compareAttachments(of: node, on: item.link) }
         guard links[item.link] != nil, let answer = item.answer else { return }
         if case .joined(let grant) = answer, state.find(grant.node) == nil {
-            return refuse(item.link, .later, "the swarm did not take the node; try again")
+            return refuse(item.link, .later, "the swarm could not add the node; try again")
         }
         if case .enlisted(let place, _) = answer, case .place(let node) = item.key,
             state.find(node)?.value.manager?.raftID != place
         {
-            return refuse(item.link, .later, "the swarm did not take the manager; try again")
+            return refuse(item.link, .later, "the swarm could not add the manager; try again")
         }
         put(.send(item.link, answer))
         if case .renewed = answer { noteRenewal(on: item.link) }

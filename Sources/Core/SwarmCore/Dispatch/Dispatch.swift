@@ -48,7 +48,7 @@ package struct Dispatch: ~Copyable, Engine {
             apply(state, changes, isLeading: isLeading)
         case .opened(let id, let peer, let address): open(id, peer, address, at: now)
         case .received(let id, let message): receive(message, on: id, at: now)
-        case .closed(let id): drop(id, "the connection to it ended")
+        case .closed(let id): drop(id, "the connection was closed")
         case .signed(let id, let result): finish(result, on: id)
         case .compared(let id, let isNewer): meet(isNewer: isNewer, on: id)
         case .confirmed(let id, let isLeading): confirm(id, isLeading: isLeading, at: now)

@@ -31,7 +31,9 @@ package struct Schedule: Hashable, Sendable {
             var mask: UInt64 = 0
             for item in word.split(separator: ",", omittingEmptySubsequences: false) {
                 guard let values = Self.values(item, field.range, field.words) else {
-                    throw Mistake(description: "\"\(item.prefix(20))\" is no \(field.name)")
+                    throw Mistake(
+                        description: "\"\(item.prefix(20))\" is not a valid \(field.name)"
+                    )
                 }
                 for value in values { mask |= 1 << UInt64(value) }
             }

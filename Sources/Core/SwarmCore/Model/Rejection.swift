@@ -71,7 +71,7 @@ extension Halt: CustomStringConvertible {
     package var description: String {
         switch self {
         case .rules(let version, let newest):
-            "the cluster goes by rules \(version.raw), and this build knows them up to \(newest.raw)"
+            "the swarm uses rules version \(version.raw), and this node supports up to \(newest.raw)"
         case .unknownCommand(let kind): "a command of kind \(kind), which this build does not know"
         case .unknownField(let field):
             "a command with the field \(field), which this build does not know"

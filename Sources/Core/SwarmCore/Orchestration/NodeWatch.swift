@@ -120,11 +120,11 @@ struct NodeWatch: Sendable {
         for (id, node) in state.nodes where node.value.status.state != .down {
             var limit = limits[id] ?? Limit(in: state, at: now)
             if limit.down <= now {
-                let why = "not heard for \(seconds) s"
+                let why = "no heartbeat for \(seconds) s"
                 if let down = Self.change(node.value, to: .down, why) { commands.append(down) }
             } else if let disconnected = limit.disconnected, disconnected <= now {
                 limit.disconnected = nil
-                let why = "its connection to the managers ended"
+                let why = "its connection to the managers was closed"
                 if node.value.status.state == .ready,
                     let command = Self.change(node.value, to: .disconnected, why)
                 {

@@ -66,7 +66,7 @@ struct UpdateProgress: Sendable {
         let trusted = up.advanced(by: monitor)
         if task.value.hasEndedByItself {
             if !task.value.hasRun || task.value.times.last.map({ $0.time < trusted }) ?? false {
-                return .failed("task \(task.id) failed or ended early", isOver: !isPausing)
+                return .failed("task \(task.id) failed or exited early", isOver: !isPausing)
             }
         }
         if isPausing { return .underWay(until: up.advanced(by: config.delay)) }

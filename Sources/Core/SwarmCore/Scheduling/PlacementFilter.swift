@@ -173,10 +173,12 @@ struct NodeFilter: Sendable {
         var missing: [String] = []
         let figures = load.figures
         let cpus = needs.nanoCPUs &- (figures.nanoCPUsMax &- figures.nanoCPUs)
-        if needs.nanoCPUs > 0, cpus > 0 { missing.append("\(Resources.cpus(cpus)) CPUs too few") }
+        if needs.nanoCPUs > 0, cpus > 0 {
+            missing.append("it needs \(Resources.cpus(cpus)) more CPUs")
+        }
         let memory = needs.memoryBytes &- (figures.memoryBytesMax &- figures.memoryBytes)
         if needs.memoryBytes > 0, memory > 0 {
-            missing.append("\((memory - 1) >> 20 + 1) MiB of memory too few")
+            missing.append("it needs \((memory - 1) >> 20 + 1) MiB more memory")
         }
         for need in needs.generic {
             let count = need.count &- load.free(need.kind)

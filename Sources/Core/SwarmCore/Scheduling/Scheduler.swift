@@ -60,7 +60,7 @@ package struct Scheduler: Sendable {
         var turn = Turn(state: state, time: time, max: max, leaving: leaving)
         for (id, _) in ending where !turn.isFull {
             turn.commands.append(
-                .end(id, .shutdown, .scheduler, "not needed any more before it had a node")
+                .end(id, .shutdown, .scheduler, "no longer needed before it was scheduled")
             )
         }
         for (key, _) in queue {

@@ -54,11 +54,11 @@ extension TaskRun {
                 fail("task: non-zero exit (\(code))" + suffix, hasRun: true)
             case .running(_, .unhealthy): fail("unhealthy container", hasRun: true)
             case .running, .created:
-                if network.sight?.isRunning != true { fail("the task's network container ended") }
+                if network.sight?.isRunning != true { fail("the task's pause container exited") }
             }
         case .none where status.state >= .starting: fail("No such container: \(name ?? "")")
         case .none:
-            if case .exited? = network.sight?.state { fail("the task's network container ended") }
+            if case .exited? = network.sight?.state { fail("the task's pause container exited") }
         case .unseen: preconditionFailure("task \(id) is judged by containers that were not seen")
         }
     }

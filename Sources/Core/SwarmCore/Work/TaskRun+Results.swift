@@ -132,7 +132,7 @@ extension Work.Step {
         switch self {
         case .start: "starting container failed: "
         case .wire: "connecting the task's networks failed: "
-        case .serve: "serving the task's names failed: "
+        case .serve: "starting the task's resolver failed: "
         case .announce: "announcing the task's names failed: "
         default: ""
         }

@@ -41,7 +41,7 @@ extension Work {
 
         func timeout(of step: Step) -> Failure {
             let seconds = limitMilliseconds(step) / 1_000
-            return Failure(.unknown, "\(step.subject) gave no answer in \(seconds) s")
+            return Failure(.unknown, "\(step.subject) timed out after \(seconds) s")
         }
 
         func limitMilliseconds(_ step: Step) -> UInt64 {

@@ -50,12 +50,12 @@ struct APISockets: Sendable {
         switch notices.first {
         case .groupUnknown where api.isGroupExplicit:
             logger.warning(
-                "api.group does not exist; the socket is the daemon's own group's",
+                "api.group does not exist; the socket keeps the daemon's group",
                 metadata: metadata
             )
         case .groupUnknown: break
         case .groupRefused:
-            logger.warning("the socket could not be given to api.group", metadata: metadata)
+            logger.warning("cannot change the socket's group to api.group", metadata: metadata)
         case nil:
             guard let engine, let owner = SocketOwner(path: engine), !owner.admitsAll,
                 let own = try? FileAccess(path: api.socket).group, own != 0, own != owner.group

@@ -38,9 +38,9 @@ extension Explanation {
         let isChosen = task.ipv4.map { chosen.contains($0) } ?? false
         let why =
             switch task.condition {
-            case .active: isChosen ? "" : ": its service stands with another address"
+            case .active: isChosen ? "" : ": its service has another address"
             case .starting: ": it is not healthy yet"
-            case .drained: ": it is drained, because it stops or a command said so"
+            case .drained: ": it is drained, because it is stopping or by command"
             case .suspected: ": its node does not answer"
             }
         let last = isChosen && !why.isEmpty ? ", but no other task is better" : ""

@@ -72,7 +72,7 @@ enum Explanation {
     private static func text(_ cached: CachedReply, _ name: DomainName) -> String {
         let what =
             switch cached.code {
-            case 0 where cached.records.isEmpty: "\(name) has nothing of the type"
+            case 0 where cached.records.isEmpty: "\(name) has no records of this type"
             case 0: cached.records.joined(separator: ", ")
             case 3: "\(name) does not exist"
             default: "the upstreams failed"
@@ -88,19 +88,20 @@ enum Explanation {
         case .lookedUp(let name, let network, let found):
             .init("network \(network)", "\(name): \(found ? "found" : "no such name")")
         case .apex(let network):
-            .init("network \(network)", "the question names the network itself")
+            .init("network \(network)", "the query is for the network itself")
         case .zone(let name, let found):
             .init("zone files", "\(name): \(found ? "found" : "no such name")")
         case .delegated(let domain):
-            .init("zone files", "\(domain) is left to other servers")
+            .init("zone files", "\(domain) is delegated to other servers")
         case .chose(let type, let count):
             .init("records", "\(count) of type \(type), in random order")
         case .lacks(let type): .init("records", "the name exists and has none of type \(type)")
-        case .ours(let why): .init("authority", "the name is ours to deny: \(why)")
+        case .ours(let why):
+            .init("authority", "this resolver is authoritative for the name: \(why)")
         case .reverse(let block, let why): .init("reverse", "\(block) is ours: \(why)")
         case .notOurs: .init("authority", "nothing local knows the name or owns it")
         case .blocked:
-            .init("forwarding", "the sandbox is internal: nothing is asked outside")
+            .init("forwarding", "the sandbox is internal: queries are not forwarded")
         }
     }
 
@@ -243,7 +244,7 @@ enum Explanation {
                     (record.path == .own ? "" : ", by \(record.path.rawValue)")
                     + (record.isDrained ? ", drained" : "")
                     + (record.isOverruled
-                        ? ", not answered: the service stands with other addresses" : "")
+                        ? ", not answered: the service has other addresses" : "")
                 let source = record.endpoint.map { "endpoint \($0)" } ?? "a zone file"
                 return .init(
                     "record",

@@ -45,7 +45,7 @@ struct LocalAPI: Sendable {
         } catch let fault as DockerFault {
             return .failure(fault.status, fault.message)
         } catch ControlLoop.Refusal.full {
-            return .failure(503, "the daemon has too much to do; try again")
+            return .failure(503, "the daemon is busy; try again")
         } catch {
             return .failure(503, "the daemon is stopping; try again when it is back")
         }
@@ -53,7 +53,7 @@ struct LocalAPI: Sendable {
 
     private static let isOff = APIResponse.failure(
         503,
-        "the gossip plane is off; see gossip in 'waggle status'"
+        "gossip is off; see gossip in 'waggle status'"
     )
 
     private func answer(_ route: GossipRoute) async throws -> APIResponse {
@@ -125,7 +125,7 @@ extension ControlState {
         }
         let more = ids.count > list.count ? ", ..." : ""
         return
-            "endpoint \(text): that is a name; give its id: \(list.joined(separator: ", "))\(more)"
+            "endpoint \(text): that is a name; use its id: \(list.joined(separator: ", "))\(more)"
     }
 
     private static var idsShownMax: Int { 5 }
@@ -218,7 +218,7 @@ extension ControlState {
     ) throws(Failure) -> APIResponse {
         guard let known = registry.sandboxes[sandbox] else { throw .refused(.noSandbox(sandbox)) }
         guard let type = RecordType(type) else {
-            return .failure(400, "type: \"\(type)\" is no record type; write A, SRV or TYPE65")
+            return .failure(400, "type: \"\(type)\" is not a record type; use A, SRV or TYPE65")
         }
         do throws(NameError) {
             let name = try DomainName(name)
@@ -226,7 +226,7 @@ extension ControlState {
             let report = Explanation.report(of: name, type, in: view, self)
             return .json(report.json, index: waiters.index)
         } catch {
-            return .failure(400, "name: \"\(name)\" is no domain name: \(error)")
+            return .failure(400, "name: \"\(name)\" is not a domain name: \(error)")
         }
     }
 }

@@ -38,7 +38,7 @@ enum Reports {
             }
         }
         for (path, error) in state.keeper.stuckFiles.sorted(by: { $0.key < $1.key }) {
-            list.append("\(path): what stood there could not be put back: \(error)")
+            list.append("\(path): cannot restore the original content: \(error)")
         }
         if state.publication.routes.defaults.isEmpty {
             list.append("no upstreams: only local names resolve")

@@ -51,7 +51,10 @@ struct ServiceRoutes: Sendable {
                 throw DockerFault(404, "no service \(name); see 'docker service ls'")
             }
             guard services.contains(where: { $0.id == one.id }) else {
-                throw DockerFault(400, "\(name) is no replicated service, so its tasks cannot move")
+                throw DockerFault(
+                    400,
+                    "\(name) is not a replicated service, so its tasks cannot move"
+                )
             }
             services = [one]
         }

@@ -41,7 +41,7 @@ actor EngineLink {
 
     /// How long `look` waits; `waggle status` has to answer also when the engine hangs.
     private static let lookTimeout = Duration.seconds(1)
-    private static let slow = "the container engine does not answer in time"
+    private static let slow = "the container engine timed out"
     static let absent = "engine is null in the configuration"
 
     private let http: HTTPClient?

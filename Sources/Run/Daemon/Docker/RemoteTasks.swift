@@ -107,8 +107,8 @@ final class RemoteTasks: Sendable {
         to call: PortLog,
         _ room: AsyncStream<Void>
     ) async throws {
-        var room = room.makeAsyncIterator()
         func send(_ bytes: [UInt8]) async {
+            var room = room.makeAsyncIterator()
             for start in stride(from: 0, to: bytes.count, by: 256 << 10)
             where await room.next() != nil {
                 call.send(Array(bytes[start...].prefix(256 << 10)))

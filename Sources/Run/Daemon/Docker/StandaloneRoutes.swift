@@ -241,7 +241,7 @@ struct StandaloneRoutes: Sendable {
         if let pause = record.pause, let owner = await proxy.inspect(pause),
             ContainerNamespace(owner).isFromEarlierVersion
         {
-            throw DockerFault(409, "an earlier version has created this container; create it again")
+            throw DockerFault(409, "an earlier version created this container; create it again")
         }
         do {
             try await containers.change(record.id, rewires: true) { $0.joins += 1 }

@@ -39,7 +39,7 @@ struct SwarmEvents: Sendable {
     ///
     /// The engine may have stopped, or this node is no manager any more.
     private func checkEnd() throws {
-        if request.until == nil { throw EngineFault.unreadable("its events ended") }
+        if request.until == nil { throw EngineFault.unreadable("its event stream was closed") }
     }
 
     /// Copies whole lines, so that the swarm's events stand between them.

@@ -50,7 +50,7 @@ extension Configuration {
 
     private static func noProcess(_ key: String, _ error: SystemError) -> StartupError {
         StartupError(
-            "configuration: \(key).pid: \(error); give the id of a running process",
+            "configuration: \(key).pid: \(error); specify the id of a running process",
             isConfiguration: true
         )
     }

@@ -30,7 +30,7 @@ enum ZoneFiles {
                 text = try bytes(file.path)
             } catch {
                 throw StartupError(
-                    "dns.zoneFiles: \(error); give files that can be read",
+                    "dns.zoneFiles: \(error); specify readable files",
                     isConfiguration: true
                 )
             }

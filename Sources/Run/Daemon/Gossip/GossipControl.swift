@@ -94,7 +94,7 @@ actor GossipControl {
         } catch let error as SystemError {
             let advice =
                 error.isAddressInUse
-                ? "stop what listens there or choose another gossip.bind"
+                ? "stop the program that uses it or choose another gossip.bind"
                 : "choose an address of this machine, or gossip: null"
             if settings.isExplicit {
                 throw StartupError("gossip.bind: \(settings.bind): \(error); \(advice)")
@@ -132,7 +132,7 @@ actor GossipControl {
         } catch let error as SystemError {
             let advice =
                 error.isAddressInUse
-                ? "stop what listens there" : "give the node an address of this machine"
+                ? "stop the program that uses it" : "give the node an address of this machine"
             let problem = "gossip of the swarm: \(plan.settings.bind): \(error); \(advice)"
             swarm = nil
             if wasConfigured {

@@ -68,10 +68,11 @@ package struct GossipHealth: Sendable {
             : "set gossip.advertise (--gossip-advertise) to an address that they can reach"
         if let other = mirrors.values.min() {
             return
-                "\(other) says that it is at \(endpoint), and so does this node; on both, \(remedy)"
+                "\(other) and this node both advertise \(endpoint); on both, \(remedy)"
         }
         if let interface = innerInterface(endpoint.address) {
-            return "they are told \(endpoint), which is of \(interface) and for containers of this "
+            return
+                "this node advertises \(endpoint), which belongs to \(interface) and is for containers of this "
                 + "machine alone; \(remedy)"
         }
         let unknown = silent.filter { !$0.value }.map { "\($0.key)" }.sorted()
@@ -79,11 +80,11 @@ package struct GossipHealth: Sendable {
             let other =
                 endpoint.address.isV6
                 ? "" : "; if it has IPv6 addresses alone, set gossip.bind to [::]:7946"
-            return "\(unknown.joined(separator: ", ")) cannot be resolved; see that this machine "
+            return "\(unknown.joined(separator: ", ")) cannot be resolved; check that this machine "
                 + "knows the name" + other
         }
         let seeds = silent.keys.map { "\($0)" }.sorted().prefix(3).joined(separator: ", ")
-        let there = seeds.isEmpty ? "" : "see that a node runs at \(seeds); "
+        let there = seeds.isEmpty ? "" : "check that a node runs at \(seeds); "
         return there + "TCP and UDP have to pass both ways, with the same keys, and others have to "
             + "reach this node at \(endpoint), which "
             + (isOfSwarm ? "--advertise-addr sets when it joins" : "gossip.advertise changes")

@@ -43,7 +43,7 @@ struct GossipPlan {
         guard name.utf8.count <= NodeName.bytesMax else {
             let limit = NodeName.bytesMax - (name.utf8.count - configuration.nodeName.utf8.count)
             throw StartupError(
-                "node.name: found \(configuration.nodeName.utf8.count) bytes; allowed are at most "
+                "node.name: found \(configuration.nodeName.utf8.count) bytes; expected at most "
                     + "\(limit) in a gossip cluster, or gossip: null",
                 isConfiguration: true
             )
@@ -59,7 +59,7 @@ struct GossipPlan {
         } catch {
             // A full disk must not stop DNS. Without the file, the clock still gives a higher
             // incarnation.
-            warnings.append("gossip: the incarnation of this start was not kept: \(error)")
+            warnings.append("gossip: cannot store the incarnation number: \(error)")
         }
         settings = GossipSettings(
             name: NodeName(name),
@@ -78,8 +78,8 @@ struct GossipPlan {
                 let times = files.times()
                 if times == nil {
                     warnings.append(
-                        "gossip.times in the state directory cannot be read; what this node says is "
-                            + "heard late until it has caught up"
+                        "gossip.times in the state directory cannot be read; changes from this node are "
+                            + "delayed until it has caught up"
                     )
                 }
                 settings.speakTables(times: (times ?? .none).next)
@@ -143,7 +143,7 @@ struct GossipPlan {
 
     private static func unusable(_ directory: String, _ error: any Error) -> StartupError {
         StartupError(
-            "state directory \(directory): \(error); see that it can be read and written, or give "
+            "state directory \(directory): \(error); make it readable and writable, or specify "
                 + "another with --state-dir"
         )
     }
@@ -156,7 +156,7 @@ struct GossipPlan {
         guard gossip.bind.address.isUnspecified else { return nil }
         guard gossip.bind.port > 0 else {
             throw StartupError(
-                "gossip.bind: port 0 at every address says nothing to others; give a port, or an "
+                "gossip.bind: other nodes cannot find port 0 on all addresses; specify a port, or an "
                     + "address",
                 isConfiguration: true
             )
@@ -181,7 +181,7 @@ struct GossipPlan {
             configured = keyring
         } catch {
             throw StartupError(
-                "gossip.keys: \(error); give at most \(KeyRing.keysMax) keys, each once",
+                "gossip.keys: \(error); specify at most \(KeyRing.keysMax) keys, without duplicates",
                 isConfiguration: true
             )
         }

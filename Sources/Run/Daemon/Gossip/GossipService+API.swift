@@ -31,13 +31,13 @@ extension GossipService {
         case .forget(let name): return try await forget(name)
         case .join(let addresses):
             if addresses == [.address(endpoint)] {
-                return .failure(400, "\(endpoint) is this node; name another one of the ring")
+                return .failure(400, "\(endpoint) is this node; specify another member")
             }
             if let unknown = await firstUnknown(of: addresses) {
                 return .failure(
                     400,
-                    "\(unknown) is no address, and this machine knows no host of that name; name one "
-                        + "that it can resolve, or an address"
+                    "\(unknown) is neither an IP address nor a known host; specify a host "
+                        + "that resolves, or an address"
                 )
             }
             let joined: SeedAddress
@@ -47,14 +47,14 @@ extension GossipService {
                 let list = addresses.map { "\($0)" }.joined(separator: ", ")
                 return .failure(
                     503,
-                    "no answer from \(list); they are asked again until one answers, so see that a "
-                        + "node runs there, with the same keys, and that 7946 passes over TCP and UDP"
+                    "no answer from \(list); retrying until one answers; check that a "
+                        + "node runs there, with the same keys, and that port 7946 is open for TCP and UDP"
                 )
             case .refused:
                 return .failure(
                     409,
-                    "this node looks for \(Membership.seedsMax) addresses already and takes no more; "
-                        + "leave, or start the daemon again, to forget them"
+                    "this node is already trying \(Membership.seedsMax) addresses, which is the limit; "
+                        + "leave, or restart the daemon, to forget them"
                 )
             }
             let count = try await members().filter { $0.state == .alive }.count
@@ -72,7 +72,7 @@ extension GossipService {
             guard let key = try? SecretKey(base64: text) else {
                 return .failure(
                     400,
-                    "key: found a text of \(text.count) characters; allowed is base64 of 16, 24 or "
+                    "key: found a string of \(text.count) characters; expected base64 of 16, 24 or "
                         + "32 bytes"
                 )
             }
@@ -107,17 +107,20 @@ extension GossipService {
 
     private static func response(_ error: GossipNodeError) -> APIResponse {
         switch error {
-        case .busy: .failure(503, "the gossip plane has too much to do; try again")
+        case .busy: .failure(503, "gossip is busy; try again")
         case .stopped: .failure(503, "the daemon is stopping; try again when it is back")
         case .unknownMember(let name):
             .failure(404, "no member \(name); see 'waggle members'")
         case .keys(.primary):
-            .failure(409, "this key encrypts; use another one first: waggle keys use FINGERPRINT")
-        case .keys(.duplicate): .failure(409, "this key is there already")
+            .failure(
+                409,
+                "this is the primary key; use another one first: waggle keys use FINGERPRINT"
+            )
+        case .keys(.duplicate): .failure(409, "this key is already installed")
         case .keys(.unknown): .failure(404, "no such key; see 'waggle keys ls'")
         case .keys(.full(let limit)):
             .failure(409, "there are \(limit) keys; remove one that no node uses")
-        case .keys(.length): .failure(400, "key: allowed is base64 of 16, 24 or 32 bytes")
+        case .keys(.length): .failure(400, "key: expected base64 of 16, 24 or 32 bytes")
         }
     }
 
@@ -141,7 +144,10 @@ extension GossipService {
         let gone = named.filter { $0.state == .dead || $0.state == .left }
         if named.isEmpty { return .failure(404, "no member \(text); see 'waggle members'") }
         if gone.isEmpty {
-            return .failure(409, "\(text) is there; only what is dead or left can be forgotten")
+            return .failure(
+                409,
+                "\(text) is alive; only a member that is dead or has left can be forgotten"
+            )
         }
         for member in gone { try await GossipNode.answer { self.node.forget(member.name, $0) } }
         return .done
@@ -187,7 +193,7 @@ extension GossipRoute {
         case .leave:
             .failure(409, "this node is in a swarm; leave that with 'docker swarm leave'")
         case .addKey, .useKey, .removeKey:
-            .failure(409, "this node is in a swarm, whose managers replace the keys themselves")
+            .failure(409, "this node is in a swarm, whose managers rotate the keys")
         case .members, .forget, .join, .keys: nil
         }
     }

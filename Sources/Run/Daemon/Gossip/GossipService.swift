@@ -230,19 +230,19 @@ final class GossipService: Sendable {
             let isNews = state.withLock { $0.conflicts.insert(node).inserted }
             guard isNews else { return }
             logger.error(
-                "two nodes claim one name; the one that was there first stays",
+                "two nodes claim one name; keeping the first one",
                 metadata: ["member": "\(node)", "other": "\(address.map { "\($0)" } ?? "-")"]
             )
         case .incompatible(let peer):
             logger.warning(
-                "a peer's versions do not meet ours; nothing was taken from it",
+                "ignored a peer with an incompatible protocol version",
                 metadata: ["address": "\(peer.map { "\($0)" } ?? "-")"]
             )
         case .datagramsLost(let node):
             let isNews = state.withLock { $0.withoutDatagrams.insert(node).inserted }
             guard isNews else { return }
             logger.warning(
-                "member answers over TCP and not over UDP; see that UDP passes both ways",
+                "member answers over TCP and not over UDP; open the UDP port in both directions",
                 metadata: about(node)
             )
         case .joinSucceeded(let address):
@@ -252,7 +252,7 @@ final class GossipService: Sendable {
             logger.log(
                 level: earlierMembers.contains(address) ? .debug : .warning,
                 isResolved
-                    ? "no answer from a node to join" : "the name of a node to join is not known",
+                    ? "no answer from a node to join" : "cannot resolve the name of a node to join",
                 metadata: ["address": "\(address)", "retryIn": "\(milliseconds) ms"]
             )
             joins.settle(address, .silent)
@@ -263,15 +263,15 @@ final class GossipService: Sendable {
             )
             joins.settle(address, .refused)
         case .isolated:
-            logger.error("no member is heard: the trouble is with this node or its network")
-        case .reconnected: logger.info("members are heard again")
+            logger.error("no member answers; check this node and its network")
+        case .reconnected: logger.info("members answer again")
         case .restarting(let node):
-            logger.info("member starts again", metadata: about(node))
+            logger.info("member is restarting", metadata: about(node))
         case .stalled(let milliseconds):
             // Short pauses are normal on a busy machine; a metric counts them.
             logger.log(
                 level: milliseconds < 2000 ? .debug : .warning,
-                "this node did not run for a while",
+                "this node was paused or overloaded",
                 metadata: ["milliseconds": "\(milliseconds)"]
             )
         case .suspected, .cleared, .degraded, .recovered, .updated, .reaped:
@@ -306,7 +306,7 @@ final class GossipService: Sendable {
             }
             guard isNews else { return }
             logger.error(
-                "two machines have one name; give one of them another",
+                "two machines have one name; rename one of them",
                 metadata: ["name": "\(String(decoding: meta.name, as: UTF8.self))"]
             )
         case .restarting(let node):
@@ -336,7 +336,7 @@ final class GossipService: Sendable {
         let silence = health.problem { OwnAddress.innerInterface(of: $0) }
         return warnings + (silence.map { [$0] } ?? [])
             + conflicts.map { "gossip: two nodes claim the name \($0)" }
-            + claims.map { "gossip: two machines have the name \($0); give one of them another" }
+            + claims.map { "gossip: two machines have the name \($0); rename one of them" }
     }
 
     /// Changes the keys of a swarm, which are stored nowhere.

@@ -59,7 +59,7 @@ struct TableSync {
             + refused.sorted()
             + contested.sorted { $0.id < $1.id }.map {
                 "endpoint \($0.id) of network \($0.network): another node has one of that id; "
-                    + "give one of them another"
+                    + "change one of the ids"
             }
     }
 
@@ -176,7 +176,10 @@ struct TableSync {
             case .change(let change):
                 if let change = remote(change, at: now) { changes.append(change) }
             case .synced(let network, let isAlone):
-                logger.debug("the table of a network is here", metadata: ["network": "\(network)"])
+                logger.debug(
+                    "a network's table is synchronised",
+                    metadata: ["network": "\(network)"]
+                )
                 // A node that has started again may not have found the others yet.
                 if !isAlone || !plane.isReturning { peers.complete(network) }
             case .refused(let change, let refusal): note(change, refusal)
@@ -302,7 +305,7 @@ struct TableSync {
         guard let audit = audit.take() else { return }
         if audit.isCounted, audit.differences > 0 {
             logger.warning(
-                "an audit found names or entries other than they should be, and put them right",
+                "an audit repaired names or entries",
                 metadata: ["count": "\(audit.differences)"]
             )
         }

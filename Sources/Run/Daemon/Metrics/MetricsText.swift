@@ -265,7 +265,7 @@ struct MetricsText {
         }
         writer.histogram(
             "waggle_dns_duration_seconds",
-            "From a question to its reply: made here (one batch in 64), or by an upstream (each).",
+            "From a query to its reply: answered locally (one batch in 64), or by an upstream (each).",
             [([("source", "here")], answering), ([("source", "upstream")], forwarding)]
         )
         writer.histogram(
@@ -284,7 +284,7 @@ struct MetricsText {
         )
         counters(
             "waggle_dns_system_calls_total",
-            "System calls of the workers' main path; questions by receives is the batch size.",
+            "System calls of the workers' main path; queries divided by receives is the batch size.",
             "call",
             [("epoll_wait", .waits), ("recvmmsg", .receives), ("sendmmsg", .sends)]
         )

@@ -45,7 +45,7 @@ final class QueryLogWriter: Sendable {
         guard let poller = try? Poller(),
             (try? poller.add(signal.raw, token: 0, for: .read)) != nil
         else {
-            logger.error("no query log: no descriptor is left for it")
+            logger.error("cannot open the query log: too many open files")
             return
         }
         var events: [Poller.Event] = []
@@ -64,7 +64,7 @@ final class QueryLogWriter: Sendable {
             }
             if sum > dropped {
                 logger.warning(
-                    "queries were not logged, since the log is too slow; log fewer",
+                    "the query log is too slow and dropped queries; sample fewer",
                     metadata: ["count": "\(sum - dropped)"]
                 )
                 dropped = sum

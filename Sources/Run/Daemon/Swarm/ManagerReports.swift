@@ -20,12 +20,12 @@ extension SwarmManager {
         let status = raft.status
         return (problem.map { [$0] } ?? [])
             + (status.isShortOfSpace
-                ? ["no space for more of the managers' log; free some in the state directory"] : [])
+                ? ["no space left for the Raft log; free space in the state directory"] : [])
             + status.advice(in: log.consensus)
             + status.faults.compactMap { id, fault in
                 // `docker node ls` shows managers that are off.
                 if case .system = fault { return nil }
-                return "manager \(name(id)) is not reached: \(fault)"
+                return "manager \(name(id)) is unreachable: \(fault)"
             }
             + status.news.compactMap { id, news in
                 guard case .lostData(let stored, let left) = news else { return nil }

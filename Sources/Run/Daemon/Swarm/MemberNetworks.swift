@@ -191,7 +191,10 @@ final class MemberNetworks: NodeNetworks {
             let known = (orders.assignment?.allTasks ?? []).map(\.id)
             try tasks.folders.removeAll(but: known + standalone.byContainer.values.map(\.id))
         } catch {
-            logger.warning("secrets of earlier tasks are left", metadata: ["why": "\(error)"])
+            logger.warning(
+                "cannot remove the secrets of earlier tasks",
+                metadata: ["why": "\(error)"]
+            )
         }
         do {
             try await makeGateway(besides: orders.swarm?.addressPools ?? [])

@@ -98,7 +98,7 @@ struct NodeSteps: Sendable {
                 try folder.write(member)
                 return kept
             }
-            logger.info("the log of all managers is kept", metadata: ["at": "\(kept ?? "")"])
+            logger.info("kept a copy of the old Raft log", metadata: ["at": "\(kept ?? "")"])
         case .stopNode: await parts?.stop()
         case .releaseContainers: await parts?.networks.release()
         case .clear(let node):

@@ -47,7 +47,7 @@ final class SwarmHost: NodeHost {
             let keys = conflicts.joined(separator: ", ")
             throw NodeFault(
                 .conflict,
-                "a swarm decides these itself; remove from the configuration: \(keys)"
+                "a swarm manages these settings; remove from the configuration: \(keys)"
             )
         }
         let engine = await around.engine.look()
@@ -74,7 +74,7 @@ final class SwarmHost: NodeHost {
                 try await tasks.plane.removeAll()
             } catch {
                 around.logger.warning(
-                    "networks of the swarm are left",
+                    "cannot remove all of the swarm's networks",
                     metadata: ["why": "\(error)"]
                 )
             }
@@ -82,7 +82,7 @@ final class SwarmHost: NodeHost {
                 try tasks.folders.removeAll()
             } catch {
                 around.logger.warning(
-                    "secrets of the swarm are left",
+                    "cannot remove all of the swarm's secrets",
                     metadata: ["why": "\(error)"]
                 )
             }

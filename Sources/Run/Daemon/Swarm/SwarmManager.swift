@@ -340,7 +340,7 @@ struct PortProblem: Error, CustomStringConvertible {
     var description: String {
         let advice =
             error.isAddressInUse
-            ? "stop what listens there, or choose another port with --listen-addr"
+            ? "stop the program that uses it, or choose another port with --listen-addr"
             : "choose an address of this machine with --listen-addr"
         return "port for other nodes, \(listen): \(error); \(advice)"
     }

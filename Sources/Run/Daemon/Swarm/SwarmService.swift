@@ -105,10 +105,10 @@ final class SwarmService: Sendable {
         case .starting, .stopping, .stopped:
             node.membership = .pending("the daemon is starting or stopping")
         case .creating: node.membership = .pending("the swarm is being created")
-        case .joining: node.membership = .pending("the node joins a swarm")
+        case .joining: node.membership = .pending("the node is joining a swarm")
         case .restoring: node.membership = .pending("the swarm is being restored")
         case .recovering: node.membership = .pending("the swarm continues with this manager alone")
-        case .leaving: node.membership = .pending("the node leaves its swarm")
+        case .leaving: node.membership = .pending("the node is leaving its swarm")
         case .failed(_, let why): node.membership = .pending(why)
         }
         return node

@@ -66,7 +66,7 @@ final class TaskNames: Sendable {
     /// Replaces all names of a task in one step.
     func announce(_ requests: [EndpointRequest], of task: TaskID, isStarting: Bool) async throws {
         try await change(task) { state, sandbox throws(ControlState.Failure) in
-            guard let sandbox else { throw .system("the container has no resolver any more") }
+            guard let sandbox else { throw .system("the container no longer has a resolver") }
             let old = state.registry.endpoints(ofSandbox: sandbox).map {
                 Change.removeEndpoint($0.id)
             }

@@ -62,7 +62,7 @@ package struct HookPlan: Hashable, Sendable {
         }
         guard NameRule.isName(state.id) else {
             throw Failure(
-                why: "the container's id is no name (\(NameRule.nameWanted))",
+                why: "the container's id is not a valid name (\(NameRule.nameWanted))",
                 advice: "give it one with the annotation \(HookWishes.prefix)sandbox"
             )
         }
@@ -81,7 +81,7 @@ package struct HookPlan: Hashable, Sendable {
         let finder = AddressFinder(wishes, circumstances)
         if !wishes.ports.isEmpty, wishes.service == nil {
             throw Failure(
-                why: "\(HookWishes.prefix)ports stands without a service",
+                why: "\(HookWishes.prefix)ports needs a service",
                 advice: "name it with \(HookWishes.prefix)service"
             )
         }
@@ -232,8 +232,8 @@ private struct AddressFinder {
         } catch {
             let list = error.candidates.map { "\($0)" }.joined(separator: ", ")
             throw HookPlan.Failure(
-                why: "the container has several addresses (\(list)), and the blocks of network "
-                    + "\(network) do not tell which is its own there",
+                why: "the container has several addresses (\(list)), and the subnets of network "
+                    + "\(network) do not match exactly one of them",
                 advice: "set the annotation \(HookWishes.prefix)ip to \(network)=ADDR"
             )
         }

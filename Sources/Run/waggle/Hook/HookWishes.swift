@@ -77,7 +77,8 @@ package struct HookWishes: Hashable, Sendable {
         let key: String
         let text: String
 
-        static let upstreamWanted = "ADDR, ADDR:PORT, or sandbox=ADDR for one asked from inside"
+        static let upstreamWanted =
+            "ADDR, ADDR:PORT, or sandbox=ADDR to query from inside the container"
 
         static func upstream(_ text: String) -> UpstreamChoice? {
             let inside = "sandbox="

@@ -13,7 +13,7 @@ struct OCIHookCommand: AsyncParsableCommand {
         discussion: """
             Reads the container state (OCI runtime specification) from stdin. Adds a sandbox and an \
             endpoint for a container with the annotation io.waggle.networks when it starts, removes \
-            them when it stops, and ignores other containers. docs/operations lists the annotations.
+            them when it stops, and ignores other containers. The manual lists the annotations.
             """
     )
 
@@ -25,7 +25,7 @@ struct OCIHookCommand: AsyncParsableCommand {
 
     func validate() throws {
         guard (0...300).contains(wait) else {
-            throw ValidationError("--wait is a whole number of seconds from 0 to 300")
+            throw ValidationError("--wait must be 0 to 300 seconds")
         }
     }
 
@@ -187,7 +187,7 @@ private struct HookStart {
                 .failed,
                 what: "oci-hook",
                 why: "\(error)",
-                advice: "the container's process has ended, or this is not run as root"
+                advice: "the container's process has exited, or this is not run as root"
             )
         }
         if (try? FileIdentity(path: "/proc/self/ns/net")) == identity {
@@ -195,7 +195,7 @@ private struct HookStart {
                 .failed,
                 what: "oci-hook",
                 why: "the container shares the network of its host",
-                advice: "give it a namespace, or take out the annotation "
+                advice: "give it a namespace, or remove the annotation "
                     + "\(HookWishes.prefix)networks"
             )
         }

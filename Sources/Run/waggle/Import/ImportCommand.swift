@@ -9,7 +9,7 @@ struct ImportCommand: ParsableCommand {
         abstract: "Take over the services of a swarm that Docker runs.",
         discussion: """
             'save' reads the old swarm's networks, secrets, configs and services, and changes nothing there. \
-            'create' makes them in this node's swarm. What exists here already stays as it is.
+            'create' creates them in this node's swarm. Objects that already exist are not changed.
             """,
         subcommands: [Save.self, Create.self]
     )
@@ -21,7 +21,7 @@ struct ImportCommand: ParsableCommand {
             commandName: "save",
             abstract: "Save the specs of an old swarm to a file.",
             discussion:
-                "Run it on a manager of the old swarm. Docker does not tell the values of secrets."
+                "Run it on a manager of the old swarm. Docker does not reveal the values of secrets."
         )
 
         @Argument(help: "File to create.") var file: String
@@ -34,7 +34,7 @@ struct ImportCommand: ParsableCommand {
                     .usage,
                     what: "import save",
                     why: "\(file) exists already",
-                    advice: "name another file"
+                    advice: "choose another file name"
                 )
             }
             let old = LocalAPI(client: APIClient(socketPath: from), words: ["import", "save"])
@@ -68,7 +68,7 @@ struct ImportCommand: ParsableCommand {
         @Argument(help: "File written by 'waggle import save'.") var file: String
         @Option(
             help: ArgumentHelp(
-                "Folder with the value of each secret in a file of its name.",
+                "Directory with one file per secret, named after it.",
                 valueName: "folder"
             )
         )
@@ -88,7 +88,7 @@ struct ImportCommand: ParsableCommand {
                     .usage,
                     what: "import create",
                     why: "\(file): \(error)",
-                    advice: "give a file written by 'waggle import save'"
+                    advice: "use a file written by 'waggle import save'"
                 )
             }
             let here = socket.daemon(for: "import", "create")

@@ -88,7 +88,11 @@ struct SwarmCreation {
             }
         }
         guard let line = StandardStream.hiddenLine(after: "Value of the secret \(secret): ") else {
-            throw CommandFailure(.failed, what: "", why: "no value; give a folder with --secrets")
+            throw CommandFailure(
+                .failed,
+                what: "",
+                why: "no value; specify a directory with --secrets"
+            )
         }
         return Array(line.utf8)
     }

@@ -98,7 +98,7 @@ package struct SwarmSpecs: Sendable {
         guard version == 1 else { throw .version(version) }
         for kind in Kind.allCases {
             guard let list = file[kind.rawValue]?.arrayValue else {
-                throw .notSpecs("\(kind.rawValue) is no list")
+                throw .notSpecs("\(kind.rawValue) is not a list")
             }
             for spec in list where Self.name(of: spec) == nil {
                 throw .notSpecs("one of \(kind.rawValue) has no name")

@@ -52,7 +52,9 @@ package struct NetworkPools: Equatable, Sendable {
     private mutating func take(wished text: String) -> Result<InterfaceAddress, PoolShortage> {
         let bare = text.split(separator: "/").first ?? ""
         guard let address = IPAddress(bare), let place = place(offering: address) else {
-            return .failure(PoolShortage(.refused("address \(text) is not of this network")))
+            return .failure(
+                PoolShortage(.refused("address \(text) does not belong to this network"))
+            )
         }
         guard pools[place].take(address) else {
             return .failure(PoolShortage(.refused("address \(text) is taken")))

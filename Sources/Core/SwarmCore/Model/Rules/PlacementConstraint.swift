@@ -87,7 +87,7 @@ package struct PlacementConstraint: Hashable, Sendable {
         let hasEqual = text.dropFirst().first == "="
         let digits = trimmed(text.dropFirst(hasEqual ? 2 : 1))
         guard let number = Int64(digits), number > .min, number < .max else {
-            throw Fault(message: "value '\(digits)' is no whole number")
+            throw Fault(message: "value '\(digits)' is not an integer")
         }
         let bound = hasEqual ? number : number + (isAbove ? 1 : -1)
         return isAbove ? bound...Int64.max : Int64.min...bound

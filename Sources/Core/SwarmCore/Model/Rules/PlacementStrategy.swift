@@ -35,7 +35,7 @@ public enum PlacementStrategy: Hashable, Sendable {
         guard let text = labels[label], PlacementStrategy(text) == nil else { return }
         violations.add(
             "spec.annotations.labels",
-            "label \(label): '\(text)' is no placement strategy; there are spread, binpack and random"
+            "label \(label): '\(text)' is not a placement strategy; use spread, binpack or random"
         )
     }
 }
