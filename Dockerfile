@@ -15,15 +15,15 @@ RUN swift build -c release --static-swift-stdlib --product waggle \
     && install -D --strip "$(swift build -c release --show-bin-path)/waggle" /out/usr/bin/waggle
 
 FROM ${RUNTIME}
-# ip and nft connect containers and make the port redirect in their namespaces; certificates are for TLS upstreams.
+# ip and nft connect containers and make the port redirect in their namespaces.
 RUN apt-get update \
-    && apt-get install -y --no-install-recommends libldns3 libssl3 libstdc++6 iproute2 iptables nftables tzdata wireguard-tools ca-certificates \
+    && apt-get install -y --no-install-recommends libldns3 libssl3 libstdc++6 iproute2 iptables nftables tzdata wireguard-tools \
     && rm -rf /var/lib/apt/lists/*
 COPY --from=build /out/ /
 COPY LICENSE /usr/share/doc/waggle/LICENSE
 
-# Names; gossip; cluster management; the overlay's VXLAN.
-EXPOSE 53/udp 53/tcp 7946/tcp 7946/udp 2377 4789/udp
+# Names; gossip; cluster management; overlay networks by WireGuard and VXLAN.
+EXPOSE 53/udp 53/tcp 7946/tcp 7946/udp 2377 4788/udp 4789/udp
 VOLUME /var/lib/waggle
 HEALTHCHECK --interval=10s --timeout=3s --start-period=5s CMD ["waggle", "status"]
 STOPSIGNAL SIGTERM

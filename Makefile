@@ -12,7 +12,7 @@ FILTER ?= .
 # How often `make steady` runs a test.
 TIMES ?= 20
 
-# The questions of a soak, and the sandboxes of a scale run.
+# The queries of a soak, and the sandboxes of a scale run.
 QUESTIONS ?= 10000000
 SANDBOXES ?= 1000
 
@@ -56,7 +56,7 @@ deb: ## build a Debian package, .build-deb/waggle_VERSION_ARCHITECTURE.deb
 	swift build -c release --static-swift-stdlib --product waggle --scratch-path .build-deb
 	@.ci/deb/build .build-deb
 
-run: build ## start the embedded default, show names resolving, keep running
+run: build ## start a daemon, show names resolving, and keep running
 	@WAGGLE_BIN="$(CURDIR)/$(RELEASE)" fixtures/demo/run
 
 demo: build ## show the docker command driving a swarm with real containers; as root
@@ -84,7 +84,7 @@ test-peers: ## tests with real processes, and with serf, memberlist, dockerd, po
 	@.ci/install peers
 	@.ci/tests peers
 
-test-release: ## tests that need the optimised executable or its package: counts, floods, scale, mutations
+test-release: ## tests of the optimised executable and its package: counts, floods, scale
 	@.ci/install release
 	@.ci/tests release
 
@@ -98,14 +98,14 @@ test-stacks: build ## run Traefik, nginx, etcd, dnsmasq, Prometheus, Compose, do
 	@.ci/tools
 	@Tests/Scripts/stacks/run $(RELEASE) $(SCENARIOS)
 
-test-upgrade: build ## upgrade the managers of a swarm from the commit FROM while users write; say what was lost; as root
+test-upgrade: build ## upgrade the managers of a swarm from the commit FROM while users write; report what was lost; as root
 	@.ci/install peers
 	@WAGGLE_BIN="$(CURDIR)/$(RELEASE)" .ci/upgrade $(FROM)
 
-steady: dependencies ## run the tests that match FILTER so often as TIMES says, beside two busy loops
+steady: dependencies ## run the tests that match FILTER TIMES times, beside two busy loops
 	@.ci/tests steady '$(FILTER)' $(TIMES)
 
-mutations: build ## make known mistakes in a copy of the Raft engine; say by how many of SEEDS they are noticed
+mutations: build ## put known mistakes into a copy of the Raft engine; report how many of SEEDS find them
 	@nice -n 19 .ci/mutations $(SEEDS)
 
 fuzz: dependencies ## run every fuzz target for SECONDS_PER_TARGET seconds
@@ -122,14 +122,14 @@ tsan: dependencies ## run the tests under the thread sanitizer
 
 ##@ Measure
 
-bench: build ## tables of cost against the peers found on this machine
+bench: build ## measure Waggle beside the programs it replaces
 	@WAGGLE_BIN="$(CURDIR)/$(RELEASE)" .ci/bench
 
-soak: build ## ask a release daemon QUESTIONS of all kinds; say what became of them and of its memory
+soak: build ## send a daemon as many queries as QUESTIONS; report the replies and its memory
 	WAGGLE_WITH=release WAGGLE_BIN="$(CURDIR)/$(RELEASE)" WAGGLE_SOAK_QUESTIONS=$(QUESTIONS) nice -n 19 \
 		swift test --disable-xctest --filter '^ReleaseTests\.SoakTests'
 
-cluster-soak: build ## kill three managers in processes of their own CYCLES times while clients write; say what was lost
+cluster-soak: build ## kill three managers in processes of their own CYCLES times while clients write; report what was lost
 	WAGGLE_WITH=peers swift build -c release --product KeyValueService
 	WAGGLE_WITH=peers WAGGLE_KEY_VALUE_BIN="$(CURDIR)/.build/release/KeyValueService" WAGGLE_CLUSTER_CYCLES=$(CYCLES) nice -n 10 \
 		swift test --disable-xctest --filter '^ClusterTests\.KillTests'
@@ -137,13 +137,13 @@ cluster-soak: build ## kill three managers in processes of their own CYCLES time
 managers-soak: build ## kill whole daemons that manage a swarm KILLS times while users change it; as root
 	@nice -n 10 fixtures/docker/soak.py "$(CURDIR)/$(RELEASE)" $(KILLS)
 
-scale: build ## serve SANDBOXES in as many namespaces from one daemon; say what that costs
+scale: build ## serve SANDBOXES in as many namespaces from one daemon; report what that costs
 	@/usr/bin/python3 fixtures/node/scale.py "$(CURDIR)/$(RELEASE)" $(SANDBOXES) 30
 
-ring: build ## start DAEMONS nodes as one gossip cluster in a namespace; say what they cost idle
+ring: build ## start DAEMONS nodes as one gossip cluster in a namespace; report what they cost idle
 	@/usr/bin/python3 fixtures/node/ring.py "$(CURDIR)/$(RELEASE)" $(DAEMONS) 60
 
-simulate: build ## hold sets of gossip rules against each other in virtual time; PART=gossip or tables, CELLS=432
+simulate: build ## compare gossip protocols in virtual time; PART=gossip or tables, CELLS=432
 	@WAGGLE_BIN="$(CURDIR)/$(RELEASE)" CELLS=$(CELLS) PART=$(PART) .ci/simulate
 
 ##@ Style

@@ -1,7 +1,7 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// The rooms of docs/ARCHITECTURE.md. A target's folder says what it may touch; each room has one
+// The rooms of docs/internals/architecture.md. A target's folder says what it may touch; each room has one
 // helper below, so that a new target is one line and cannot forget a setting.
 
 /// Settings every target has: Swift 6 mode, strict memory safety, warnings are errors.

@@ -2,12 +2,12 @@ import Configuration
 import Foundation
 import Testing
 
-@Suite("Configuration: the table in docs/configuration.md")
+@Suite("Configuration: the table in docs/reference/configuration.md")
 struct ConfigurationDocumentationTests {
     /// Rows of the table: key and flag; the flag is empty if there is none.
     private static let rows: [(key: String, flag: String)] = {
         let page = URL(filePath: #filePath).deletingLastPathComponent()
-            .appending(path: "../../docs/configuration.md")
+            .appending(path: "../../docs/reference/configuration.md")
         let text = (try? String(contentsOf: page, encoding: .utf8)) ?? ""
         return text.split(separator: "\n").filter { $0.hasPrefix("| `") }.map { row in
             let cells = row.split(separator: "|", omittingEmptySubsequences: false)

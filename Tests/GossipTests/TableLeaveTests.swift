@@ -6,7 +6,7 @@ import Testing
 private let front = NetworkID("front")
 private let back = NetworkID("back")
 
-/// Source: docs/decisions.md, 0010.
+/// Source: docs/internals/decisions.md, 0010.
 @Suite("Tables when nodes leave and restart")
 struct TableLeaveTests {
     /// Three nodes on one network, with entries of the first two.

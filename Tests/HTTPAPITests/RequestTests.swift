@@ -283,9 +283,15 @@ struct RouteTests {
     @Test(
         "an unknown route or method is refused",
         arguments: [
-            ("GET", "/", "", 404, "no route /; see docs/api.md"),
-            ("GET", "/waggle/v2/status", "", 404, "no route /waggle/v2/status; see docs/api.md"),
-            ("GET", "/waggle/v1/nodes", "", 404, "no route /waggle/v1/nodes; see docs/api.md"),
+            ("GET", "/", "", 404, "no route /; see docs/reference/api.md"),
+            (
+                "GET", "/waggle/v2/status", "", 404,
+                "no route /waggle/v2/status; see docs/reference/api.md"
+            ),
+            (
+                "GET", "/waggle/v1/nodes", "", 404,
+                "no route /waggle/v1/nodes; see docs/reference/api.md"
+            ),
             (
                 "PUT", "/waggle/v1/sandboxes", "", 405,
                 "method PUT is not allowed; use GET, HEAD, POST"

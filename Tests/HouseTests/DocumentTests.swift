@@ -8,10 +8,13 @@ struct DocumentTests {
         #expect(Set(Repository.topLevel).subtracting(DocumentCheck.topLevel) == [])
     }
 
-    @Test("docs/ARCHITECTURE.md only names existing paths and types")
-    func architecture() {
-        let path = "docs/ARCHITECTURE.md"
-        guard let text = Repository.text(path) else { return }
+    @Test(
+        "pages about the code only name existing paths and types",
+        arguments: ["architecture", "contributing"]
+    )
+    func names(page: String) throws {
+        let path = "docs/internals/\(page).md"
+        let text = try #require(Repository.text(path))
         let strangers = DocumentCheck.strangers(
             in: text,
             at: path,
@@ -30,9 +33,26 @@ struct DocumentTests {
         }
     }
 
+    @Test("every link in the manual leads to a file, and to a heading in it")
+    func links() {
+        for (path, text) in Repository.sources where path.hasSuffix(".md") {
+            for part in text.components(separatedBy: "](").dropFirst() {
+                let link = part.prefix { $0 != ")" }.components(separatedBy: "#")
+                let page = Repository.root.appending(path: path)
+                let file =
+                    link[0].isEmpty
+                    ? page : page.deletingLastPathComponent().appending(path: link[0])
+                #expect(FileManager.default.fileExists(atPath: file.path), "\(path): \(link)")
+                guard link.count > 1 else { continue }
+                let target = (try? String(contentsOf: file, encoding: .utf8)) ?? ""
+                #expect(DocumentCheck.anchors(in: target).contains(link[1]), "\(path): \(link)")
+            }
+        }
+    }
+
     @Test("every decision says what would prove it wrong")
     func decisions() {
-        let text = Repository.text("docs/decisions.md") ?? ""
+        let text = Repository.text("docs/internals/decisions.md") ?? ""
         let sections = text.components(separatedBy: "\n## ").dropFirst()
         #expect(!sections.isEmpty)
         for section in sections {

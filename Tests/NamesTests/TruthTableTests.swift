@@ -3,7 +3,7 @@ import Names
 import Testing
 
 /// The verdict for each kind of name and type, according to the precedence in
-/// docs/ARCHITECTURE.md.
+/// docs/internals/architecture.md.
 @Suite("Truth table")
 struct TruthTableTests {
     enum Kind: String, Sendable {

@@ -10,7 +10,7 @@ import Testing
     .timeLimit(.minutes(10))
 )
 struct LookingTests {
-    /// Keys that programs rely on, as in docs/api.md; more may be added.
+    /// Keys that programs rely on, as in docs/reference/api.md; more may be added.
     private static let keys: [String: Set<String>] = [
         "status": [
             "version", "node", "planes", "cluster", "engine", "counts", "uptimeSeconds",

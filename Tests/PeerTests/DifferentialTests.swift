@@ -34,7 +34,7 @@ struct DifferentialTests {
 
     /// The first column of the table of observed differences.
     private func allowed() throws -> Set<String> {
-        let url = Repository.root.appending(path: "docs/operations/differences.md")
+        let url = Repository.root.appending(path: "docs/reference/compatibility.md")
         let rows = try String(contentsOf: url, encoding: .utf8).split(separator: "\n")
             .drop { $0 != "## What containers and clients see" }.dropFirst()
             .prefix { !$0.hasPrefix("## ") }.filter { $0.hasPrefix("| ") }.dropFirst()

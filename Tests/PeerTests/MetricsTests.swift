@@ -195,20 +195,22 @@ struct MetricsTests {
         }
     }
 
-    /// Checks that the table in docs/operations and the page have the same families.
+    /// Checks that the table in docs/reference/metrics.md and the page have the same families.
     private static func judgeDocumentation(_ page: Page) {
-        #expect(documented("README.md") == page.helps)
+        #expect(documented() == page.helps)
         #expect(Set(page.types.keys) == page.helps)
     }
 
-    /// The families in the tables of a page of docs/operations.
-    private static func documented(_ name: String) -> Set<String> {
-        let text = Folder.text(Repository.root.appending(path: "docs/operations/\(name)").path)
-        let named = text.split(separator: "\n").filter { $0.hasPrefix("| `waggle_") }.flatMap {
-            line in
-            let cell = line.split(separator: "|")[0]
-            return cell.split(separator: "`").map { String($0) }.filter { $0.hasPrefix("waggle_") }
-        }
+    /// The documented families of a node that is not in a swarm.
+    private static func documented() -> Set<String> {
+        let text = Folder.text(Repository.root.appending(path: "docs/reference/metrics.md").path)
+        let named = text.split(separator: "\n").prefix { $0 != "## In a swarm" }
+            .filter { $0.hasPrefix("| `waggle_") }.flatMap { line in
+                let cell = line.split(separator: "|")[0]
+                return cell.split(separator: "`").map { String($0) }.filter {
+                    $0.hasPrefix("waggle_")
+                }
+            }
         return Set(named)
     }
 

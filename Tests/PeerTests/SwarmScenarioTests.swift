@@ -4,9 +4,19 @@ import Testing
 
 /// The scenarios of `make test-stacks` that need no other image than busybox.
 @Suite(
-    "Scenarios on two nodes",
+    "Scenarios on several nodes",
     Requirement.namespaces,
-    Requirement.tools("dockerd", "docker", "busybox", "curl", "jq", "dig", "wg", "wireguard-go"),
+    Requirement.tools(
+        "dockerd",
+        "docker",
+        "busybox",
+        "curl",
+        "jq",
+        "dig",
+        "wg",
+        "wireguard-go",
+        "socat"
+    ),
     .timeLimit(.minutes(15))
 )
 struct SwarmScenarioTests {
@@ -21,6 +31,9 @@ struct SwarmScenarioTests {
 
     @Test("doctor names each planted fault and no other")
     func doctor() async throws { try await run("doctor") }
+
+    @Test("the tutorial's commands work as they are printed")
+    func tutorial() async throws { try await run("tutorial") }
 
     @Test("a stack uses everything that Waggle adds to Docker")
     func beyond() async throws { try await run("beyond") }

@@ -3,7 +3,7 @@ import Glibc
 import Harness
 import Testing
 
-/// The privileges that docs/operations/waggle.service leaves are enough for all features.
+/// The privileges that docs/reference/waggle.service leaves are enough for all features.
 @Suite(
     "The systemd unit",
     Requirement.namespaces,
@@ -12,7 +12,7 @@ import Testing
 )
 struct UnitTests {
     private static let text = Folder.text(
-        Repository.root.appending(path: "docs/operations/waggle.service").path
+        Repository.root.appending(path: "docs/reference/waggle.service").path
     )
 
     /// The value of a key that occurs once.

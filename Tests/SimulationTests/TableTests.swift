@@ -2,7 +2,7 @@ import Gossip
 import Simulation
 import Testing
 
-/// Small clusters with tables; docs/performance.md has figures of larger ones.
+/// Small clusters with tables; docs/internals/performance.md has figures of larger ones.
 @Suite("Simulation: tables", .timeLimit(.minutes(3)))
 struct TableTests {
     private func report(

@@ -3,7 +3,7 @@
 /// A driver passes in inputs and wake-ups and carries out the outputs in order. The real event
 /// loop and the simulator do this in the same way. An engine never reads a clock, never creates
 /// its own randomness and never calls out: time and identities are arguments, and random numbers
-/// come from a seeded generator that the engine holds. Source: docs/ARCHITECTURE.md, "One grammar
+/// come from a seeded generator that the engine holds. Source: docs/internals/architecture.md, "One grammar
 /// for every engine".
 package protocol Engine: ~Copyable {
     associatedtype Input

@@ -7,7 +7,7 @@ package import Base
 ///
 /// A service with a VIP resolves to it; a service without one resolves to all its tasks.
 /// `tasks.SERVICE` always resolves to the tasks. Drained endpoints are left out of a name's answer
-/// while others remain, and are used when none does. Source: docs/ARCHITECTURE.md.
+/// while others remain, and are used when none does. Source: docs/internals/architecture.md.
 package struct NetworkRecords {
     private let network: DomainName
     private let policy: NamePolicy

@@ -13,7 +13,7 @@ package struct Registry: ~Copyable {
     package static let sandboxesMax = 65_536
     /// Maximum number of remote endpoints.
     package static let remoteEndpointsMax = 1_000_000
-    /// How long a service without tasks keeps its name (docs/ARCHITECTURE.md).
+    /// How long a service without tasks keeps its name (docs/internals/architecture.md).
     package static let emptyServiceMilliseconds: UInt64 = 30 * 60 * 1000
 
     package internal(set) var sandboxes: [String: Sandbox] = [:]

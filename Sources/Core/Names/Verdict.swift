@@ -124,7 +124,7 @@ extension View {
     /// The class is IN, and the type is not a meta type, which is refused before the search. No
     /// allocation on the way to `.answer`, `.noData` and `.forward`.
     ///
-    /// Source: docs/ARCHITECTURE.md "How a question is answered".
+    /// Source: docs/internals/architecture.md "How a question is answered".
     package func verdict(
         _ key: borrowing NameKey,
         type: RecordType,

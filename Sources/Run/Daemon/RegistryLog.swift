@@ -6,7 +6,7 @@ import Names
 
 /// The log of changes by commands: one record per accepted change, replayed at startup.
 ///
-/// docs/operations/README.md describes the file. Objects of the configuration file are not in it;
+/// docs/reference/files.md describes the file. Objects of the configuration file are not in it;
 /// they are read from that file at every start.
 struct RegistryLog: ~Copyable {
     static let fileName = "names.log"

@@ -22,7 +22,7 @@ struct SocketOption: ParsableArguments {
 
 /// The `--json` flag of all commands that print data.
 struct JSONFlag: ParsableArguments {
-    @Flag(help: "Print JSON (docs/api.md).")
+    @Flag(help: "Print JSON (docs/reference/api.md).")
     var json = false
 }
 

@@ -4,7 +4,7 @@ package import Names
 
 /// Documents of the GET routes.
 ///
-/// All keys are stable and always present; missing values are null. docs/api.md shows each
+/// All keys are stable and always present; missing values are null. docs/reference/api.md shows each
 /// document.
 
 /// The document of `GET status`.

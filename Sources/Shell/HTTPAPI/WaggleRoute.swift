@@ -4,7 +4,7 @@ package import Names
 
 /// A request to `/waggle/v1` with validated parameters and body.
 ///
-/// docs/api.md lists the routes; this type is their only definition in code.
+/// docs/reference/api.md lists the routes; this type is their only definition in code.
 package enum WaggleRoute: Sendable, Hashable {
     case status(watch: UInt64?)
     case top
@@ -245,7 +245,10 @@ package enum RouteError: Error, Hashable, Sendable {
     package var response: APIResponse {
         switch self {
         case .notFound(let path):
-            return .failure(404, "no route /\(path.joined(separator: "/")); see docs/api.md")
+            return .failure(
+                404,
+                "no route /\(path.joined(separator: "/")); see docs/reference/api.md"
+            )
         case .method(let method, let allowed):
             var response = APIResponse.failure(
                 405,

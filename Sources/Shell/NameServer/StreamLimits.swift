@@ -1,4 +1,4 @@
-/// Limits for TCP clients; docs/configuration.md documents them.
+/// Limits for TCP clients; docs/reference/limits.md documents them.
 ///
 /// Source: RFC 7766 §6, RFC 9210.
 enum StreamLimits {

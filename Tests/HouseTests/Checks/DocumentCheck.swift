@@ -1,6 +1,6 @@
 /// Compares the documents and the top level of the repository with the existing files.
 enum DocumentCheck {
-    /// The permitted entries of the top level; docs/ARCHITECTURE.md gives their reasons.
+    /// The permitted entries of the top level; docs/internals/architecture.md gives their reasons.
     static let topLevel: Set = [
         ".ci", ".gitignore", "Dockerfile", "LICENSE", "Makefile", "Package.swift", "README.md",
         "Sources", "Tests", "docs", "fixtures",
@@ -26,6 +26,15 @@ enum DocumentCheck {
             }
             guard isTypeName(text), !words.contains(text) else { return nil }
             return Violation(path: path, line: line, what: "no type or target \(text)")
+        }
+    }
+
+    /// The names by which links reach the headings of `document`.
+    static func anchors(in document: String) -> [String] {
+        document.split(separator: "\n").filter { $0.hasPrefix("#") }.map { line in
+            let title = line.drop { $0 == "#" }.dropFirst().lowercased()
+            let kept = title.filter { $0.isLetter || $0.isNumber || " -_".contains($0) }
+            return String(kept.map { $0 == " " ? "-" : $0 })
         }
     }
 

@@ -1,4 +1,4 @@
-/// The permitted imports, as in the table of docs/ARCHITECTURE.md.
+/// The permitted imports, as in the table of docs/internals/architecture.md.
 ///
 /// Each target has one line. All rooms may import `Base`, so it is not listed.
 enum Rooms {

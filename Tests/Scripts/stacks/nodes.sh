@@ -1,7 +1,8 @@
 # shellcheck shell=bash
-# Two nodes for the scenarios: node1 is the manager at 192.0.2.1, node2 a worker at 192.0.2.2. The scenario itself is a
-# client at 192.0.2.254, in a network namespace with no other interface, and `docker` talks to the manager.
-declare images root waggle work
+# Nodes for the scenarios: node1 is the manager at 192.0.2.1, node2 a worker at 192.0.2.2. The scenario itself is a client
+# at 192.0.2.254, in a network namespace with no other interface, and `docker` talks to the manager.
+# A scenario whose settings.sh sets `machines` gets so many nodes, and no swarm.
+declare images machines root waggle work
 declare -a daemons engines
 
 on() { docker -H "unix://$work/$1/waggle.sock" "${@:2}"; }
@@ -26,7 +27,7 @@ start_nodes() {
     printf '%s\n' 'link set lo up' 'link add lan up type bridge' 'address add 192.0.2.254/24 dev lan' | ip -batch -
     echo "{\"cliPluginsExtraDirs\": [\"$root/.build-tools/bin\"]}" > "$work/config.json"
     export DOCKER_HOST=unix://$work/1/waggle.sock DOCKER_CONFIG=$work
-    for n in 1 2; do
+    for n in $(seq "${machines:-2}"); do
         mkdir "$work/$n" "/run/state$n"
         mount -t tmpfs -o size=64m,mode=700 state "/run/state$n"
         # The engine takes `stop` and `start` from this file, and runs until its standard input ends.
@@ -38,6 +39,7 @@ start_nodes() {
         printf '%s\n' "address add 192.0.2.$n/24 dev eth0" 'link set eth0 up' | ip -n "node$n" -batch -
         start_daemon "$n"
     done
+    [ -z "${machines:-}" ] || return 0
     check "the swarm is created" docker swarm init --advertise-addr 192.0.2.1
     check "node2 joins" on 2 swarm join --token "$(docker swarm join-token -q worker)" 192.0.2.1:2377
 }

@@ -6,7 +6,7 @@ import Base
 /// entries have not changed for a moment, the prober sends its checksum of each owner. The other
 /// node sends the entries that the prober lacks and asks for those that it lacks itself, by
 /// sixteenths of an owner's entries where each has some that the other lacks. Source:
-/// docs/decisions.md, 0010.
+/// docs/internals/decisions.md, 0010.
 extension NetworkDB {
     // MARK: Acks
 

@@ -2,7 +2,7 @@ import Base
 
 /// Announces a leave or a restart of this node, and handles the end of its membership.
 ///
-/// Source: docs/decisions.md, 0010.
+/// Source: docs/internals/decisions.md, 0010.
 extension NetworkDB {
     mutating func leave(at now: Moment) {
         // Guards only against a second leave at a time: this node may have joined again since.

@@ -187,7 +187,7 @@ package struct EntrySum: Hashable, Sendable {
 /// Checksums of a node's entries of one network, for a peer with different entries.
 ///
 /// Only for nodes that announce support (`NodeMeta.Capabilities`). Its bytes begin with 0xF7,
-/// unlike any protobuf message. Source: docs/decisions.md, 0010.
+/// unlike any protobuf message. Source: docs/internals/decisions.md, 0010.
 package struct TableDigest: Hashable, Sendable {
     package enum Content: Hashable, Sendable {
         /// The sender's checksum of each owner. `isWhole`: the sender has no entries of other

@@ -6,7 +6,7 @@ package import Gossip
 ///
 /// Answers depend on the entries, on the drained owners and on this node's own endpoints, never on
 /// the order of arrival. An own endpoint takes precedence over an entry with the same id. Entries
-/// never attach this node to a network and are not written to disk. Source: docs/ARCHITECTURE.md.
+/// never attach this node to a network and are not written to disk. Source: docs/internals/architecture.md.
 extension Registry {
     // MARK: Entries
 

@@ -8,7 +8,7 @@ struct GossipReading: Sendable {
     let counters: GossipCounters
 }
 
-/// Metric families of gossip; docs/operations lists them.
+/// Metric families of gossip; docs/reference/metrics.md lists them.
 extension MetricsText {
     private typealias Counter = GossipCounters.Counter
 

@@ -4,7 +4,7 @@ import HTTPAPI
 import NameServer
 import Names
 
-/// The text of `/metrics`; docs/operations lists the families.
+/// The text of `/metrics`; docs/reference/metrics.md lists the families.
 struct MetricsText {
     private typealias Counter = WorkerCounters.Counter
     typealias Sample = MetricsWriter.Sample

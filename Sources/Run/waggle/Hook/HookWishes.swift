@@ -3,7 +3,7 @@ import HTTPAPI
 package import JSONWire
 package import Names
 
-/// The DNS settings in a container's annotations; docs/operations has the table.
+/// The DNS settings in a container's annotations; docs/guides/oci-hook.md has the table.
 ///
 /// An invalid annotation is an error: a container with wrong names must not start.
 package struct HookWishes: Hashable, Sendable {

@@ -1,6 +1,6 @@
 package import Gossip
 
-// Sent only to nodes that support this extension (docs/decisions.md, 0010).
+// Sent only to nodes that support this extension (docs/internals/decisions.md, 0010).
 
 extension TableDigest {
     /// The first byte; no protobuf message starts with it.

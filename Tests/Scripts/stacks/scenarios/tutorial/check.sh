@@ -1,0 +1,69 @@
+# shellcheck shell=bash
+# The commands of docs/tutorial.md work as they are printed and print what it shows; so does remote access by TLS.
+declare root waggle work
+cd "$work" || exit
+mkdir -p bin image/bin
+ln -s "$waggle" bin/waggle
+cp /bin/busybox image/bin/
+for name in $(busybox --list); do [ -e "image/bin/$name" ] || ln -s busybox "image/bin/$name"; done
+for n in 1 2 3; do
+    for name in 1.36 1.37; do tar -C image -c . | on "$n" import -m "$name" -c 'ENV PATH=/bin' - "busybox:$name" > /dev/null; done
+done
+timeout 20m python3 "$root/fixtures/demo/upstream.py" "$work/upstream" 192.0.2.254 53 &
+helpers=($!)
+trap 'kill "${helpers[@]}"; stop_nodes' EXIT
+
+# Runs a command on a node and finds each line of the expected output: shows NODE COMMAND LINE...
+shows() {
+    local text line
+    text=$(at "$1" env "PATH=$work/bin:$PATH" "DOCKER_HOST=unix://$work/$1/waggle.sock" "WAGGLE_SOCKET=$work/$1/waggle.sock" \
+        no_proxy='*' timeout 100 bash -c "${2//SWMTKN-1-…/$(docker swarm join-token -q worker 2> /dev/null)}" 2>&1) || { echo "$text"; return 1; }
+    echo "$text"
+    for line in "${@:3}"; do
+        line=$(sed 's/[][\.*^$]/\\&/g; s/…/.*/g; s/  */ */g' <<< "$line")
+        grep -q "^$line *$" <<< "$text" || return
+    done
+}
+
+over_tls() {
+    local name
+    openssl req -x509 -newkey ed25519 -nodes -subj /CN=ca -keyout ca-key.pem -out ca.pem 2> /dev/null
+    openssl req -x509 -newkey ed25519 -nodes -subj /CN=node1 -addext subjectAltName=IP:192.0.2.1 -CA ca.pem -CAkey ca-key.pem \
+        -keyout key.pem -out cert.pem 2> /dev/null
+    name=$(sed -n "s,^    \(socat .*UNIX:\).*,\1$work/1/waggle.sock,p" "$root/docs/guides/security.md")
+    nsenter --net=/run/netns/node1 bash -c "exec $name" 2> /dev/null &
+    helpers+=($!)
+    local remote=(env no_proxy='*' docker --tlsverify -H tcp://192.0.2.1:2376)
+    eventually "the swarm answers over TLS" prints shop_web "${remote[@]}" service ls
+    check "so does a command with input" prints '^late$' "${remote[@]}" exec -i shop_web.2 sh <<< 'sleep 1; echo late'
+    check "a client without a certificate is refused" not get --cacert ca.pem https://192.0.2.1:2376/_ping
+}
+
+step() {
+    case $2 in
+        poweroff)
+            over_tls
+            kill_daemon "$1"
+            ip link set "port$1" down
+            ;;
+        # These only read, and the reader takes longer to type them than the swarm takes to settle.
+        curl* | *' ls'* | *' ps '* | 'waggle doctor') eventually "${2%%$'\n'*}" shows "$@" ;;
+        *) check "${2%%$'\n'*}" shows "$@" ;;
+    esac
+}
+
+mapfile -t lines < <(sed -n 's/^    //p' "$root/docs/tutorial.md")
+words=() count=0
+for line in "${lines[@]}" 'node1$ '; do
+    if [[ $line =~ ^node([1-3])\$\ (.*) ]]; then
+        next=("${BASH_REMATCH[@]:1}")
+        [ "${#words[@]}" -eq 0 ] || step "${words[@]}"
+        words=("${next[@]}") count=$((count + 1))
+    elif [[ ${words[1]} == *"<< 'END'"* && ${words[1]} != *$'\nEND' ]]; then
+        words[1]+=$'\n'$line
+    else
+        words+=("$line")
+    fi
+done
+check "all commands were found" test "$count" -gt 20
+check "no container is left" test -z "$(on 1 ps -aq)$(on 2 ps -aq)"
