@@ -260,7 +260,10 @@ struct AgentTests {
             #expect(description.engine?.labels["disk"] == "ssd")
             let plugins = description.engine?.plugins.map { "\($0.kind) \($0.name)" }
             #expect(
-                plugins == ["Network host", "Network overlay", "Log json-file", "Volume local"]
+                plugins == [
+                    "Network host", "Network overlay", "Log json-file", "Volume local",
+                    "Network bridge", "Network ipvlan", "Network macvlan",
+                ]
             )
         }
     }

@@ -33,7 +33,7 @@ struct EngineChangesTests {
         try await withAgent({ $0.plugins = plugins }) { agent, engine, _ in
             try await engine.wait { _ in agent.status.description != nil }
             let names = agent.status.description?.engine?.plugins.map { "\($0.kind) \($0.name)" }
-            #expect(names?.suffix(3) == ["Volume local", "Log loki:latest", "Volume nfs:1"])
+            #expect(names?.suffix(3) == ["Network macvlan", "Log loki:latest", "Volume nfs:1"])
         }
     }
 

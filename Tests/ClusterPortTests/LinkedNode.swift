@@ -80,7 +80,7 @@ final class LinkedNode: Sendable {
                 case .sendLog(let id, let task, let query, _): notes.logs.append((id, task, query))
                 case .trouble(let reason): notes.trouble = reason
                 case .settled(let number): notes.settled = number
-                case .connect, .send, .close, .renew, .renewed: break
+                case .connect, .send, .close, .renew, .renewed, .leaving, .drained: break
                 }
             }
         }

@@ -226,7 +226,7 @@ struct ConfigurationFileTests {
             ("[]", "the document", "found a list; expected an object"),
             (
                 #"{"dsn": {}}"#, "dsn",
-                "unknown key; expected one of node, stateDirectory, api, dns, gossip, cluster, engine, overlay, metrics, log, sandboxes, endpoints, networks"
+                "unknown key; expected one of node, stateDirectory, engine, api, dns, gossip, cluster, overlay, metrics, log, sandboxes, endpoints, networks"
             ),
             (#"{"node": {"names": "a"}}"#, "node.names", "unknown key; expected one of name"),
             (#"{"node": "a"}"#, "node", #"found "a"; expected an object"#),
@@ -342,7 +342,7 @@ struct ConfigurationFileTests {
             ),
             (
                 #"{"overlay": {"publish": ["10.0.0.1/8"]}}"#, "overlay.publish[0]",
-                #"found "10.0.0.1/8"; expected IPv4 subnets such as 10.9.0.0/16, or 0.0.0.0/0 for all addresses"#
+                #"found "10.0.0.1/8"; expected subnets such as 10.9.0.0/16, or 0.0.0.0/0 and ::/0 for all addresses"#
             ),
             (
                 #"{"overlay": {"balance": 1}}"#, "overlay.balance",
@@ -381,7 +381,7 @@ struct ConfigurationFileTests {
             (
                 #"{"networks": [{"name": "n", "subnets": ["10.0.0.1/24"]}]}"#,
                 "networks[0].subnets[0]",
-                #"found "10.0.0.1/24"; expected a block such as 10.0.1.0/24 with zero host bits"#
+                #"found "10.0.0.1/24"; expected a subnet such as 10.0.1.0/24 with zero host bits"#
             ),
             (
                 #"{"networks": [{"name": "n"}, {"name": "n"}]}"#, "networks[1].name",
@@ -401,7 +401,7 @@ struct ConfigurationFileTests {
             ("{\n  \"a\": 1,\n}", "line 3, column 1: found '}', wanted a key in quotes"),
             (
                 #"{"dns": {}, "dns": {}}"#,
-                #"line 1, column 13: the key "dns" stands twice in one object"#
+                #"line 1, column 13: the key "dns" appears twice in one object"#
             ),
             ("", "line 1, column 1: the document ends too early"),
         ]

@@ -55,7 +55,7 @@ struct ContainerTests {
     }
 
     @Test(arguments: [
-        ("80/tcp", "", "x"), ("80/ftp", "", "1"), ("80/tcp", "", "9-1"), ("80", "::1", ""),
+        ("80/tcp", "", "x"), ("80/ftp", "", "1"), ("80/tcp", "", "9-1"), ("80", "fd00::1", ""),
     ])
     func wrongPorts(port: String, address: String, published: String) {
         let binding: JSONValue = ["HostIp": .string(address), "HostPort": .string(published)]

@@ -45,7 +45,10 @@ struct FileTests {
         let update = "/\(kind)s/\(id)/update?version=\(version)"
         let other: JSONValue = ["Name": "a", "Labels": [:], "Data": "eA=="]
         let refused = try swarm.send("POST", update, other)
-        #expect(refused.json?["message"] == "only updates to Labels are allowed")
+        #expect(
+            refused.json?["message"]
+                == "only updates to Labels are allowed; to change the content, add the label waggle.update=rolling"
+        )
         // `docker stack deploy` sends the same data again.
         #expect(try swarm.send("POST", update, Self.body("a")).status == 200)
         #expect(try swarm.send("GET", "/\(kind)s/a").json?["Spec"]?["Labels"] == [:])

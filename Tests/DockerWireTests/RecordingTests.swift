@@ -17,7 +17,6 @@ struct RecordingTests {
         // dockerd creates this network and never finds addresses for it.
         "network/create-overlap-subnet": 400,
         "service/create-bridge-network": 404,
-        "network/create-swarm-scope-macvlan": 501,
     ]
     private static let otherText: Set = ["network/create-predefined", "locked/network-create"]
 

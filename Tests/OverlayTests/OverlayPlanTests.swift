@@ -50,6 +50,15 @@ struct OverlayPlanTests {
                 for name in shown.devices.keys { space.devices[name]?.shown.rows = TunnelRows() }
                 if space.filter?.services.choices == [] { space.filter = nil }
             }
+            // Rules for addresses that the namespace no longer has match no packet.
+            let own = shown.devices.values.flatMap(\.shown.addresses)
+            space.answerRules = space.answerRules.filter { rule in
+                switch rule {
+                case .exceptOwn(let address): own.contains { $0.address == address }
+                case .marked(let subnet): own.contains { $0.subnet == subnet }
+                case .notFrom: true
+                }
+            }
             // Rules for more backends than needed do nothing.
             space.filter?.capacity = 0
             space.filter?.balance = nil

@@ -188,23 +188,26 @@ struct MetricsTests {
             #expect(page.value("waggle_cluster_tasks", ["state": "running"]) == 0)
             let families = page.helps.filter { $0.hasPrefix("waggle_cluster_") }
             // This node has no engine.
-            let absent = ["engine_up", "node_can_run_tasks", "firewall_restorations_total"]
-            #expect(
-                Self.documented("swarm.md").subtracting(absent.map { "waggle_\($0)" }) == families
-            )
+            let absent = [
+                "engine_up", "node_can_run_tasks", "firewall_restorations_total",
+                "overlay_broken_paths", "relay_flows", "relay_refused_total",
+            ]
+            let documented = Self.documented(inSwarm: true)
+            #expect(documented.subtracting(absent.map { "waggle_\($0)" }) == families)
         }
     }
 
     /// Checks that the table in docs/reference/metrics.md and the page have the same families.
     private static func judgeDocumentation(_ page: Page) {
-        #expect(documented() == page.helps)
+        #expect(documented(inSwarm: false) == page.helps)
         #expect(Set(page.types.keys) == page.helps)
     }
 
-    /// The documented families of a node that is not in a swarm.
-    private static func documented() -> Set<String> {
+    /// The documented families of every node, or those that a swarm adds.
+    private static func documented(inSwarm: Bool) -> Set<String> {
         let text = Folder.text(Repository.root.appending(path: "docs/reference/metrics.md").path)
-        let named = text.split(separator: "\n").prefix { $0 != "## In a swarm" }
+        let section = text.components(separatedBy: "## In a swarm")[inSwarm ? 1 : 0]
+        let named = section.split(separator: "\n")
             .filter { $0.hasPrefix("| `waggle_") }.flatMap { line in
                 let cell = line.split(separator: "|")[0]
                 return cell.split(separator: "`").map { String($0) }.filter {

@@ -89,7 +89,9 @@ struct SwarmEncryptionTests {
         let address = try await Harness.require(
             "docker -H unix://\(manager.engine.socketPath) exec \(task) hostname -i"
         )
-        #expect(await hears(address.trimmingCharacters(in: .newlines), in: other, on: worker))
+        #expect(
+            await hears(address.output.trimmingCharacters(in: .newlines), in: other, on: worker)
+        )
         _ = try await manager.node.up()
         try await talk(cluster, "after a crash")
         // As in a reboot, nothing of the worker's networks is left.

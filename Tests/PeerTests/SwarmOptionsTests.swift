@@ -175,11 +175,12 @@ struct SwarmOptionsTests {
                 }
                 if round == "second" { break }
                 try await node.change("service update -d --force logs")
-                #expect(
-                    await eventually { [task] in
-                        (try? await node.container("logs.")).map { $0 != task } == true
-                    }
-                )
+                let old: String = task
+                let isReplaced = await eventually {
+                    let new: String? = try? await node.container("logs.")
+                    return new != nil && new != old
+                }
+                #expect(isReplaced)
                 task = try await node.container("logs.")
             }
         }

@@ -88,7 +88,11 @@ struct TableTests {
                 """
         )
         let status = StatusReport(version: "1", nodeName: "n1").json
-        #expect(Views.status(status).hasPrefix("node       n1, version 1, up 0s\nplanes     names"))
+        #expect(
+            Views.status(status).hasPrefix(
+                "node       n1, version 1, up 0s\nswarm      inactive\nplanes     names"
+            )
+        )
         #expect(
             Views.networks([]) == "NAME  ATTACHED  SUBNETS  ENDPOINTS  REMOTE  SANDBOXES  NAMES"
         )

@@ -98,7 +98,7 @@ package struct NameHints: Sendable {
         let why =
             task.observed == .starting && task.problem == ""
             ? "has not passed its health check yet"
-            : "is \(task.observed)" + (task.problem == "" ? "" : ": \(task.problem)")
+            : "is \(task.observed.name)" + (task.problem == "" ? "" : ": \(task.problem)")
         return ["\(start); \(service.serviceName).\(task.slot) \(why)"]
     }
 }

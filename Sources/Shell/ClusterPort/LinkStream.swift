@@ -35,6 +35,8 @@ final class LinkStream {
         guard let (id, reply) = opening else { return }
         opening = nil
         deadline = nil
+        // The input of a call comes in large frames.
+        stream.trustPeer()
         stream.send(NodeMessage.openLog(id).frame)
         reply(.success(stream.token))
     }

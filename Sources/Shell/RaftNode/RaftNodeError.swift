@@ -30,6 +30,8 @@ extension RaftNodeError: CustomStringConvertible {
         switch self {
         case .busy(let limit): "\(limit) commands are waiting; try again later"
         case .stopped: "it was stopped"
+        case .refused(.noStorage):
+            "cannot write the Raft log; free space in the state directory, or check its disk"
         case .refused(let refusal): "refused, nothing was done: \(refusal)"
         case .superseded: "another leader's entry took its place, nothing was done; try again"
         case .unknown: "the outcome is unknown; check before you try again"

@@ -155,7 +155,7 @@ package final class Node: Sendable {
         var news = ""
         let isOver = await eventually {
             news = String(complaints.dropFirst(before))
-            return news.contains("configuration reloaded") || news.contains("not taken up")
+            return news.contains("configuration reloaded") || news.contains("cannot reload")
         }
         if !isOver { throw HarnessError("no word about the reload: \(complaints)") }
         return news.contains("configuration reloaded")

@@ -24,7 +24,7 @@ extension SpecReview {
                 example: "/dev/dri,/dev/ttyUSB0:/dev/zigbee"
             )
         }
-        try checkVersions(of: state.managers, for: ServiceLabel.devices)
+        try checkVersions(of: possibleLeaders, for: ServiceLabel.devices)
     }
 
     static func invalid(_ label: String, _ why: String, example: String) -> DockerFault {
@@ -61,7 +61,7 @@ extension SpecReview {
         } catch {
             throw Self.invalid(ServiceLabel.schedule, "\(error)", example: example)
         }
-        try checkVersions(of: state.managers, for: ServiceLabel.schedule)
+        try checkVersions(of: possibleLeaders, for: ServiceLabel.schedule)
         guard let zone = labels[ServiceLabel.zone], zone != "UTC" else { return nil }
         guard let rule = node.zoneRule(zone), TimeZoneRule(rule) != nil else {
             throw Self.invalid(
@@ -93,7 +93,7 @@ extension SpecReview {
             let why = "the service would wait for itself (\(cycle.joined(separator: " after ")))"
             throw Self.invalid(ServiceLabel.after, why, example: "db,migrate")
         }
-        try checkVersions(of: state.managers, for: ServiceLabel.after)
+        try checkVersions(of: possibleLeaders, for: ServiceLabel.after)
     }
 
     /// A label that is meant to close a port must never be ignored.

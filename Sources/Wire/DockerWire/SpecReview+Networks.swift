@@ -2,6 +2,11 @@ import SwarmCore
 
 /// The driver options of networks, and of a service's attachments to them.
 extension SpecReview {
+    /// The managers, and the nodes that are about to become one.
+    var possibleLeaders: [Node] {
+        state.allNodes.filter { $0.manager != nil || $0.spec.desiredRole == .manager }
+    }
+
     /// The MTUs that leave a container at least the 68 bytes of IPv4, with encryption too.
     private static let mtus = 178...65_535
 
@@ -16,7 +21,7 @@ extension SpecReview {
             )
         }
         // As the leader, an older manager would send its tasks to nodes that ignore the option.
-        let older = state.managers.filter { $0.id != node.id && $0.level < spec.level }
+        let older = possibleLeaders.filter { $0.id != node.id && $0.level < spec.level }
         if spec.isEncrypted, let manager = older.first {
             let name = manager.description?.hostname ?? "\(manager.id)"
             throw DockerFault(

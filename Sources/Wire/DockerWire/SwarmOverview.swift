@@ -52,7 +52,7 @@ package struct SwarmOverview {
             "problem": .optional(other.description?.problem),
             "tasks": .object(
                 counts.sorted { $0.key < $1.key }.map {
-                    JSONMember("\($0.key)", .integer($0.value))
+                    JSONMember($0.key.name, .integer($0.value))
                 }
             ),
             "probes": .bool(other.level >= .probes),
@@ -83,7 +83,7 @@ package struct SwarmOverview {
             "problems": .array(
                 problems.prefix(Self.problemsMax).map { task -> JSONValue in
                     [
-                        "task": .string(task.displayName), "state": .string("\(task.observed)"),
+                        "task": .string(task.displayName), "state": .string(task.observed.name),
                         "reason": .string(task.problem),
                     ]
                 }

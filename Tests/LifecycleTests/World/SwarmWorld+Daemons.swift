@@ -112,7 +112,9 @@ extension SwarmWorld {
                 task: task
             )
             schedule(.step(step), at: now.advanced(milliseconds: duration(of: step.step)))
-        case .work(.cancel), .work(.report), .work(.attach), .work(.standalone), .log: break
+        case .work(.cancel), .work(.report), .work(.attach), .work(.standalone), .work(.drain),
+            .log:
+            break
         case .network(let job): post(.network(.ended(job, .success(nil))), to: place)
         case .look:
             var facts = NodeFacts(machine: Self.description(of: machine.name))
@@ -157,7 +159,7 @@ extension SwarmWorld {
                 after: 0
             )
             trustRoot(daemon, place)
-        case .isolated, .sendLog, .trouble: break
+        case .isolated, .sendLog, .trouble, .leaving, .drained: break
         }
     }
 

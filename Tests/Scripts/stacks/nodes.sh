@@ -29,7 +29,7 @@ start_nodes() {
     export DOCKER_HOST=unix://$work/1/waggle.sock DOCKER_CONFIG=$work
     for n in $(seq "${machines:-2}"); do
         mkdir "$work/$n" "/run/state$n"
-        mount -t tmpfs -o size=64m,mode=700 state "/run/state$n"
+        mount -t tmpfs -o size=512m,mode=700 state "/run/state$n"
         # The engine takes `stop` and `start` from this file, and runs until its standard input ends.
         touch "$work/$n/orders"
         "$root/fixtures/docker/engine" "node$n" "$work/$n/engine" networks < <(tail -f --pid $$ "$work/$n/orders") &> "$work/$n/ready" &

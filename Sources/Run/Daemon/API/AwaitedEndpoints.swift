@@ -41,14 +41,14 @@ extension ControlState {
         let places = registry.sandboxes
         let outcomes = awaited.look(at: now) { request in
             switch request.tie {
-            case .sandbox(let name): places[name].map { Self.addresses($0.place.namespacePath) }
-            case .pid(let pid): Self.addresses("/proc/\(pid)/ns/net")
+            case .sandbox(let name): places[name].map { addresses(in: $0.place.namespacePath) }
+            case .pid(let pid): addresses(in: "/proc/\(pid)/ns/net")
             case .none, .ttl: nil
             }
         }
         for outcome in outcomes {
             switch outcome {
-            case .found(let request, let addresses): give(addresses, to: request)
+            case .found(let request, let found): give(found, to: request)
             case .givenUp(let request):
                 logger.error(
                     "a container got no address, and its name is not answered",
@@ -56,13 +56,6 @@ extension ControlState {
                 )
             }
         }
-    }
-
-    private static func addresses(_ path: String) -> [IPAddress] {
-        let addresses = try? NetworkNamespace.inside(path: path) { () throws(SystemError) in
-            try NetworkInterfaces.addresses().map(\.address)
-        }
-        return addresses ?? []
     }
 
     private mutating func give(_ addresses: [IPAddress], to request: EndpointRequest) {
@@ -83,4 +76,12 @@ extension ControlState {
             )
         }
     }
+}
+
+/// The addresses of a network namespace; none if it is gone.
+private func addresses(in path: String) -> [IPAddress] {
+    let found = try? NetworkNamespace.inside(path: path) { () throws(SystemError) in
+        try NetworkInterfaces.addresses().map(\.address)
+    }
+    return found ?? []
 }

@@ -57,6 +57,13 @@ extension GossipControl {
     /// Nil after a start of the daemon, until all are known: what the kernel knows should stay.
     nonisolated func peers() -> AsyncStream<Peers?> { board.values() }
 
+    /// Whether the names of other nodes have arrived for all of these networks.
+    nonisolated func hasNames(of networks: [String]) async throws -> Bool {
+        try await loop.perform { state in
+            networks.allSatisfy { state.gossip.tableSync?.hasNames(of: NetworkID($0)) ?? true }
+        }
+    }
+
     /// Whether to announce the endpoints of the swarm's networks as disabled, because managers may
     /// have replaced their tasks; afterwards they are as before.
     func isolate(_ isIsolated: Bool) async throws {

@@ -54,6 +54,8 @@ struct PeerTable {
         if complete.insert(id).inserted { changed.insert(id) }
     }
 
+    func isComplete(_ id: NetworkID) -> Bool { complete.contains(id) }
+
     mutating func remove(_ id: NetworkID) {
         peers[id] = nil
         complete.remove(id)

@@ -51,6 +51,9 @@ struct TableSync {
 
     var hasBacklog: Bool { !backlog.isEmpty }
 
+    /// Whether the registry has what other nodes have announced in a network.
+    func hasNames(of id: NetworkID) -> Bool { peers.isComplete(id) && audit?.isCounted != false }
+
     /// Problems with announcements, one sentence each.
     var problems: [String] {
         unspeakable.sorted().map {

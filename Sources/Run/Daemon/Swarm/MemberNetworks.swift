@@ -21,7 +21,6 @@ final class MemberNetworks: NodeNetworks {
     private let encryption: NodeEncryption
     private let node: RunningNode
     private let around: SwarmHost.Surroundings
-    private let backends = Watched<Backends?>(nil)
     /// The data plane's restorations that were logged.
     private let restorations = Atomic(0)
 
@@ -37,6 +36,7 @@ final class MemberNetworks: NodeNetworks {
     var hooks: AgentHooks { tasks.hooks }
     var problem: String? { tasks.problem }
     var standalone: StandaloneContainers { tasks.standalone }
+    private var backends: Watched<Backends?> { tasks.networkReadiness.backends }
     private var logger: Logger { around.logger }
 
     func describe(_ description: inout NodeDescription) {
@@ -145,6 +145,7 @@ final class MemberNetworks: NodeNetworks {
                 limits: new.limits,
                 dead: new.dead
             )
+            tasks.networkReadiness.applied.publish(new.services)
         }
         if plane.tables.encryption.map({ $0.peers != plan.wireGuardPeers }) == true {
             found = await plane.change { $0.encryption?.peers = plan.wireGuardPeers }

@@ -31,6 +31,7 @@ final class TaskConnections: Sendable {
     let names: TaskNames
     let standalone: StandaloneContainers
     let events = NetworkEvents()
+    let networkReadiness: NetworkReadiness
     let readiness = Watched(Readiness())
     private let node: RunningNode
     private let around: SwarmHost.Surroundings
@@ -43,6 +44,7 @@ final class TaskConnections: Sendable {
         plane = DataPlane(settings) { [relay] in relay.update($0, isRepair: $1) }
         folders = TaskFolders(of: node.id, in: around.runtimeDirectory)
         names = TaskNames(node, around)
+        networkReadiness = NetworkReadiness(gossip: around.gossip)
         standalone = StandaloneContainers(node, around.folder, folders, around.logger)
     }
 
@@ -70,7 +72,10 @@ final class TaskConnections: Sendable {
         )
         hooks.engineNetworks = { [self] task in assignment.engineNetworks(of: task) }
         hooks.devices = { [around] in around.devices.offered }
-        hooks.introduce = { [self] task in try await announce(task, isStarting: true) }
+        hooks.introduce = { [self] task in
+            try await announce(task, isStarting: true)
+            try await networkReadiness.wait(for: networks(of: task.id))
+        }
         hooks.adjust = { [around] body, task in
             for warning in around.socket.warnings(body) {
                 around.logger.warning("\(warning)", metadata: ["task": "\(task.displayName)"])

@@ -70,7 +70,7 @@ plant 2 input 'udp dport 7946 drop'
 fault "7946/udp is closed" node2:gossip
 mend 2
 plant 2 input 'udp dport 4788 drop'
-fault "WireGuard's port is closed" node2:wireguard
+fault "WireGuard's port is closed" node1:wireguard
 mend 2
 plant 1 input 'iif != lo tcp dport 2377 drop'
 fault "2377 is closed" node1:managerPort
@@ -97,7 +97,7 @@ check "a small network gets too many tasks" eval "docker network create -d overl
     docker service create -d --name crowd --network tiny --replicas 6 ${server[*]}"
 fault "a subnet is full" node1:addresses
 check "the service is removed" docker service rm crowd
-fallocate -l 60M /run/state2/filler
+fallocate -l 500M /run/state2/filler
 fault "a disk is nearly full" node2:disk
 rm /run/state2/filler
 echo stop >> "$work/2/orders"

@@ -19,17 +19,17 @@ browse() { timeout 60 chromium --headless --no-sandbox "--user-data-dir=$work/br
 shows() { browse --dump-dom > "$work/page" && grep -E "$1" "$work/page"; }
 
 eventually "the page shows the update's progress" shows '1 of 4 updated'
-check "the nodes, the names and why a task is pending" eval "grep node2 $work/page && grep 10.0.1.0/24 $work/page && grep 'insufficient resources' $work/page"
+check "the nodes, the names and why a task is pending" eval "grep '5 running tasks' $work/page && grep node2 $work/page && grep 10.0.1.0/24 $work/page && grep 'insufficient resources' $work/page"
 if [ -n "${SCREENSHOTS:-}" ]; then
-    browse --window-size=1100,820 "--screenshot=$SCREENSHOTS/light.png"
-    browse --window-size=500,1400 --force-dark-mode --blink-settings=preferredColorScheme=0 "--screenshot=$SCREENSHOTS/narrow-dark.png"
+    check "a picture is taken" browse --window-size=1100,820 "--screenshot=$SCREENSHOTS/light.png"
+    check "and a narrow, dark one" browse --window-size=500,1400 --force-dark-mode --blink-settings=preferredColorScheme=0 "--screenshot=$SCREENSHOTS/narrow-dark.png"
 fi
 check "it has no secret or environment value" not prints 'hidden-|aGlkZGVu' get "${url}overview"
 check "it explains a name" prints 'similar name exists: web' get "${url}explain?name=wbe&sandbox=shop"
 check "a wrong token is refused" refuses 403 get "${url%/*/}/0123/overview"
 check "so is another host" refuses 403 get -H 'Host: example.org' "$url"
 check "and a change" refuses 405 get -X POST "${url}overview"
-check "a service has markup in its constraint" create odd --constraint 'node.labels.a == <img src=x>' "${box[@]}"
+check "a task fails with markup in its reason" create odd --no-resolve-image box:1 '<img src=x>'
 eventually "it stays text" shows '&lt;img src=x&gt;'
 kill_daemon 1
 eventually "the page says that it has lost the daemon" shows 'Lost the daemon'
