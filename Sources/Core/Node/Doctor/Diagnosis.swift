@@ -138,11 +138,9 @@ package struct Diagnosis: Sendable {
         }
         for (place, others) in grouped(pairs { faults($0).contains(.tooLarge) }) {
             let results = others.flatMap { [result(place, $0), result($0, place)] }
-            tooLarge(
-                place,
-                others,
-                results.flatMap { [$0?.vxlan?.mtu, $0?.wireGuard?.mtu] }.compactMap(\.self).min()
-            )
+            // WireGuard pads its packets, so its measurement is a few bytes too low.
+            let plain = results.compactMap { $0?.vxlan?.mtu }.min()
+            tooLarge(place, others, plain ?? results.compactMap { $0?.wireGuard?.mtu }.min())
         }
         for (place, others) in grouped(pairs { faults($0).contains(.noTCP) }) {
             add(

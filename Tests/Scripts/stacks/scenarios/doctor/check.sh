@@ -69,6 +69,7 @@ eventually "they use it again" prints node2 get http://192.0.2.1:8080/hostname
 plant 2 input 'udp dport 7946 drop'
 fault "7946/udp is closed" node2:gossip
 mend 2
+# A fault that breaks both directions between two nodes is named at the first, with the other in its text.
 plant 2 input 'udp dport 4788 drop'
 fault "WireGuard's port is closed" node1:wireguard
 mend 2
@@ -76,11 +77,11 @@ plant 1 input 'iif != lo tcp dport 2377 drop'
 fault "2377 is closed" node1:managerPort
 mend 1
 ip link set port2 mtu 1300
-fault "the path's MTU is 1300" node2:mtu
+fault "the path's MTU is 1300" node1:mtu
 check "it is measured" says 'above 1300 bytes'
 ip link set port2 mtu 1500
 plant 2 input 'udp dport 4789 @th,312,8 6 drop'
-fault "TCP is dropped inside VXLAN" node2:checksums
+fault "TCP is dropped inside VXLAN" node1:checksums
 mend 2
 plant 2 forward 'policy drop'
 fault "forwarded packets are dropped" node2:forwarding
