@@ -128,7 +128,7 @@ struct GossipClusterTests {
     @Test(
         "invalid commands are refused with advice",
         arguments: [
-            ("join nowhere", 2, "is not an address"), ("join", 2, "addr"),
+            ("join nowhere", 2, "is neither an IP address"), ("join", 2, "addr"),
             ("forget n7", 4, "no member n7"), ("forget n1", 1, "only a member that is dead"),
             ("keys use 00000000", 4, "no such key"), ("keys", 2, "is missing"),
             ("join 10.99.0.1", 2, "is this node"),

@@ -124,7 +124,7 @@ struct SwarmContainersTests {
 
     private func refusals(_ node: SwarmSession) async throws {
         let run = "run --rm --network"
-        let published = try await node.docker("\(run) shop -p [::1]:80:80 box:1 sh")
+        let published = try await node.docker("\(run) shop -p [fd00::1]:80:80 box:1 sh")
         #expect(published.error.contains("use an IPv4 address"), "\(published)")
         let missing = try await node.docker("\(run) nothing box:1 sh")
         #expect(missing.error.contains("network nothing not found"), "\(missing)")

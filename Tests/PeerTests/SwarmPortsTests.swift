@@ -154,7 +154,7 @@ struct SwarmPortsTests {
         try await withBackground(space + ["busybox", "nc", "-l", "-p", "8088"]) { _ in
             let flags = ["--publish", "8088:80", "--mode", "global", "--env", "TASK=clash"]
             try await manager.create("clash", flags, Self.server)
-            #expect(await manager.shows("clash", "port 8088/tcp: busybox"))
+            #expect(await manager.shows("clash", "port 8088/tcp: already in use by busybox"))
             #expect(await eventually { await isAnswered(user, Self.nodes[0], 8088) })
             #expect(await !isAnswered(user, Self.nodes[1], 8088))
         }
