@@ -44,7 +44,8 @@ struct SwarmEncryptionTests {
     private func deploy(_ cluster: SwarmCluster) async throws {
         let manager = cluster.nodes[0]
         try await cluster.join()
-        try await manager.done("network rm ingress")
+        let confirmed = "echo y | docker -H unix://\(manager.node.socket) network rm ingress"
+        #expect(try await Harness.run(["sh", "-c", confirmed]).status == 0)
         #expect(
             try await eventually {
                 let line = "network create -d overlay --ingress --opt encrypted=true ingress"

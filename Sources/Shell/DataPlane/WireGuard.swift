@@ -25,7 +25,12 @@ enum WireGuard {
         _ = succeeds("ip link delete dev \(name)")
         // One that has just lost its interface may still have the socket by which `wg` reaches it.
         try? FileManager.default.removeItem(atPath: "/var/run/wireguard/\(name).sock")
-        for line in ["wireguard-go \(name)", "ip link set dev \(name) netns \(path) mtu \(mtu)"] {
+        // The program goes on starting in the background, and fails if its interface moves
+        // meanwhile. It answers `wg` once it is ready.
+        for line in [
+            "wireguard-go \(name)", "wg show \(name) listen-port",
+            "ip link set dev \(name) netns \(path) mtu \(mtu)",
+        ] {
             let program = HelperProgram(line)
             do { try program.run() } catch { return program.complaint(error) }
         }

@@ -12,6 +12,7 @@
 #include <net/if.h>
 #include <netinet/in.h>
 #include <sched.h>
+#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -547,6 +548,10 @@ int waggle_is_in_memory(const char *path) {
 int waggle_memory_file(void) {
     int file = memfd_create("waggle", MFD_CLOEXEC);
     return file < 0 ? -errno : file;
+}
+
+void waggle_spawn_close_others(void *actions) {
+    posix_spawn_file_actions_addclosefrom_np(actions, STDERR_FILENO + 1);
 }
 
 void waggle_heap_trim(void) { malloc_trim(0); }

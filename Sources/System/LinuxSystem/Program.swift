@@ -119,6 +119,9 @@ package enum Program {
         unsafe posix_spawn_file_actions_adddup2(&actions, input, 0)
         unsafe posix_spawn_file_actions_adddup2(&actions, output, 1)
         unsafe posix_spawn_file_actions_adddup2(&actions, error, 2)
+        // SwiftNIO's sockets are inherited otherwise, and a program that outlives the daemon would
+        // keep the next one from listening.
+        unsafe waggle_spawn_close_others(&actions)
         let copies = unsafe words.map { unsafe strdup($0) }
         defer { unsafe copies.forEach { unsafe free($0) } }
         var vector = unsafe copies + [nil]

@@ -1,3 +1,4 @@
+import Glibc
 import Harness
 import LinuxSystem
 import Testing
@@ -40,6 +41,13 @@ struct ProgramTests {
         let text = String(repeating: "0123456789", count: 50_000)
         #expect(await Self.run("cat", input: text) == .success(text))
         #expect(await Self.run("exec < /dev/null; echo done", input: text) == .success("done\n"))
+    }
+
+    @Test("a program inherits no descriptor of the daemon")
+    func descriptors() async {
+        let inheritable = fcntl(STDERR_FILENO, F_DUPFD, 200)
+        defer { close(inheritable) }
+        #expect(await Self.run("ls /proc/$$/fd; true") == .success("0\n1\n2\n"))
     }
 
     @Test("a failure has the status and the program's own words, at most 2,000 bytes of them")

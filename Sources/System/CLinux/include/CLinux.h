@@ -86,6 +86,8 @@ int waggle_accept(int listener, void *address, unsigned *length);
 int waggle_pipe(int *ends);
 // memfd_create(2): an empty file in memory, closed on exec; returns a descriptor or -errno.
 int waggle_memory_file(void);
+// Adds to a posix_spawn_file_actions_t that all descriptors above standard error are closed.
+void waggle_spawn_close_others(void *actions);
 // getrandom(2); returns bytes or -errno.
 long waggle_random(void *buffer, size_t length);
 // sendmsg(2) of one datagram without blocking; returns 0 or -errno.
