@@ -25,7 +25,13 @@ extension EngineClient {
             // It is left from an earlier network with this name.
             try await delete(path)
         }
-        _ = try await post("/networks/create", Self.body(of: network))
+        var body = Self.body(of: network)
+        if let source = network.spec.configFrom {
+            // The engine refuses a label together with `ConfigFrom`, so the settings are copied.
+            let settings = try await get("/networks/\(Self.escape(source))")
+            for key in ["IPAM", "Options", "Internal", "EnableIPv6"] { body[key] = settings[key] }
+        }
+        _ = try await post("/networks/create", body)
     }
 
     private static func body(of network: Network) -> JSONValue {
@@ -35,10 +41,6 @@ extension EngineClient {
             "Driver": .string(spec.driverName), "Internal": .bool(spec.isInternal),
             "Labels": [ContainerLabel.swarmNetwork: .string("\(network.id)")],
         ]
-        if let source = spec.configFrom {
-            body["ConfigFrom"] = ["Network": .string(source)]
-            return body
-        }
         body["Options"] = ContainerBody.object(spec.driver?.options ?? Labels())
         let subnets = (spec.ipam?.configs ?? []).map { config -> JSONValue in
             [
