@@ -29,6 +29,7 @@ struct SwarmSession: Sendable {
             defer { try? FileManager.default.removeItem(atPath: memory) }
             // The engine's namespace, so that the machine's own networks stay as they are.
             let start = Node.Start(
+                configuration: "{}",
                 flags: ["--name", name],
                 environment: [
                     "WAGGLE_ENGINE_SOCKET": engine.socketPath,
