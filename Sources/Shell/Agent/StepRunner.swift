@@ -35,7 +35,8 @@ struct StepRunner: Sendable {
             return .container(try await engine.stop(container, graceSeconds: grace))
         case .removeNetworkContainer(let container):
             try await engine.removeNetworkContainer(container)
-            if task.map({ !hooks.engineNetworks($0).isEmpty }) ?? !engine.isPodman {
+            // The networks of a removed service may be unknown by now.
+            if !engine.isPodman {
                 try await Self.networkTurns.take { await engine.removeUnusedNetworks() }
             }
         case .removeContainer(let container):
