@@ -56,7 +56,7 @@ struct OverlayPlanTests {
                 switch rule {
                 case .exceptOwn(let address): own.contains { $0.address == address }
                 case .marked(let subnet): own.contains { $0.subnet == subnet }
-                case .notFrom: true
+                case .notFrom, .unrouted: true
                 }
             }
             // Rules for more backends than needed do nothing.

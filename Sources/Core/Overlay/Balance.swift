@@ -138,7 +138,7 @@ extension Balance.Role {
     /// A router that no network has: the packet filter replaces its hardware address.
     ///
     /// From the block for addresses on a single link (RFC 3927), as Calico's routers.
-    private static let anyMesh = IPv4Address(169, 254, 1, 1)
+    package static let anyMesh = IPv4Address(169, 254, 1, 1)
 
     /// Leads answers back by the interface through which the connection came.
     ///
@@ -155,7 +155,7 @@ extension Balance.Role {
                         tunnel: leg.interface
                     ),
                     .setAnswerRoute(by: Self.anyMesh, interface: leg.interface),
-                    .addAnswerRule(.marked(leg.subnet)),
+                    .addAnswerRule(.marked(leg.subnet)), .addAnswerRule(.unrouted),
                 ]
         case .mesh(_, let gateway, let address):
             [

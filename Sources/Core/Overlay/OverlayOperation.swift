@@ -91,6 +91,9 @@ package enum AnswerRule: Hashable, Sendable {
     case notFrom(String)
     /// Not those that the namespace itself sends from this address, which are probes.
     case exceptOwn(IPv4Address)
+    /// Those without another route. A reply needs a route before it is marked, and a container on
+    /// internal networks has no default route.
+    case unrouted
 }
 
 /// A value below `/proc/sys/net`.

@@ -126,6 +126,7 @@ extension Balance {
             chain answer {
               type route hook output priority -150;
               ct direction reply ct mark & \(mark.mask) == \(mark.value) meta mark set ct mark
+              ct direction original rt ip nexthop \(Balance.Role.anyMesh) reject with icmp type net-unreachable
             }
 
             """

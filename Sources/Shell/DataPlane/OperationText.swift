@@ -49,6 +49,8 @@ extension AnswerRule {
             "pref \(answers) fwmark \(subnet.mark.value)/\(subnet.mark.mask) lookup \(answers)"
         case .notFrom(let interface): "pref \(answers) not iif \(interface) lookup \(answers)"
         case .exceptOwn(let address): "pref \(answers - 1) from \(address) iif lo lookup main"
+        // The rules for the tables `main` and `default` are 32766 and 32767.
+        case .unrouted: "pref 32768 lookup \(answers)"
         }
     }
 }
