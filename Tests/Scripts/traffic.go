@@ -1,8 +1,10 @@
 // Traffic for bench-network.
 //
 //	traffic serve              answers HTTP on port 80, finishes its requests on SIGTERM, and discards TCP on port 9
-//	traffic ask RATE URL...    asks the URLs in turn, a connection each, until its input ends; prints "LOST ALL"
+//	traffic ask RATE ADDRESS…  asks the addresses in turn, a connection each, until its input ends; prints "LOST ALL"
 //	traffic pour HOST SECONDS  sends to port 9; prints Mbit/s
+//
+// It speaks HTTP by hand, since net/http would take most of the two cores at 2,000 connections a second.
 package main
 
 import (
@@ -11,9 +13,9 @@ import (
 	"io"
 	"log"
 	"net"
-	"net/http"
 	"os"
 	"os/signal"
+	"runtime"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -21,7 +23,11 @@ import (
 	"time"
 )
 
+const answer, timeout = "HTTP/1.0 200 OK\r\n\r\n", 5 * time.Second
+
 func main() {
+	// More threads would spend the time on waking each other.
+	runtime.GOMAXPROCS(1)
 	switch os.Args[1] {
 	case "serve":
 		serve()
@@ -47,30 +53,66 @@ func serve() {
 			go io.CopyBuffer(struct{ io.Writer }{io.Discard}, must(sink.Accept()), make([]byte, 1<<18))
 		}
 	}()
-	server := http.Server{Handler: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
-	go server.Serve(must(net.Listen("tcp", ":80")))
-	<-stopped.Done()
-	server.Shutdown(context.Background())
+	web := must(net.Listen("tcp", ":80")).(*net.TCPListener)
+	go func() { <-stopped.Done(); web.SetDeadline(time.Now()) }()
+	var requests sync.WaitGroup
+	handle := func(connection net.Conn) {
+		defer requests.Done()
+		defer connection.Close()
+		connection.SetDeadline(time.Now().Add(timeout))
+		if _, err := connection.Read(make([]byte, 512)); err == nil {
+			io.WriteString(connection, answer)
+		}
+	}
+	for connection, err := web.Accept(); err == nil; connection, err = web.Accept() {
+		requests.Add(1)
+		go handle(connection)
+	}
+	// Connections that wait in the kernel's queue are requests too; closing would reset them.
+	must(web.SyscallConn()).Control(func(listener uintptr) {
+		for {
+			waiting, _, err := syscall.Accept(int(listener))
+			if err != nil {
+				return
+			}
+			requests.Add(1)
+			go handle(must(net.FileConn(os.NewFile(uintptr(waiting), "client"))))
+		}
+	})
+	web.Close()
+	requests.Wait()
 }
 
-func ask(rate int, urls []string) {
+func get(address string) error {
+	connection, err := net.DialTimeout("tcp", address, timeout)
+	if err != nil {
+		return err
+	}
+	defer connection.Close()
+	connection.SetDeadline(time.Now().Add(timeout))
+	io.WriteString(connection, "GET / HTTP/1.0\r\n\r\n")
+	reply, err := io.ReadAll(connection)
+	if err == nil && string(reply) != answer {
+		return fmt.Errorf("%s answered %q", address, reply)
+	}
+	return err
+}
+
+func ask(rate int, addresses []string) {
 	var isOver atomic.Bool
 	var lost atomic.Int64
 	var requests sync.WaitGroup
 	go func() { io.Copy(io.Discard, os.Stdin); isOver.Store(true) }()
-	client := http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 	began, count := time.Now(), 0
 	for ; !isOver.Load(); count++ {
 		time.Sleep(time.Until(began.Add(time.Duration(count) * time.Second / time.Duration(rate))))
 		requests.Add(1)
-		go func(url string) {
+		go func(address string) {
 			defer requests.Done()
-			if reply, err := client.Get(url); err == nil {
-				reply.Body.Close()
-			} else if lost.Add(1) <= 10 {
+			if err := get(address); err != nil && lost.Add(1) <= 10 {
 				log.Print(err)
 			}
-		}(urls[count%len(urls)])
+		}(addresses[count%len(addresses)])
 	}
 	requests.Wait()
 	fmt.Println(lost.Load(), count)
