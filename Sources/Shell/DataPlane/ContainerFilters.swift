@@ -21,6 +21,9 @@ final class ContainerFilters: Sendable {
     private let table: String
     private let filters = Mutex<[NamespacePath: Filter]>([:])
 
+    /// Whether backends have changed since the current run began, which must not undo that.
+    let isOvertaken = Atomic(false)
+
     init(_ settings: DataPlaneSettings) { table = settings.filterTable }
 
     /// Removes the rules of all containers but these.
@@ -89,8 +92,18 @@ final class ContainerFilters: Sendable {
     }
 
     /// Changes the elements that differ; false if the filter is not as this process left it.
-    func change(_ change: BalanceChange, to new: Balance, in path: NamespacePath) -> Bool {
+    ///
+    /// `isOfRun`: a change that an overtaken run has planned is left to the next run.
+    func change(
+        _ change: BalanceChange,
+        to new: Balance,
+        in path: NamespacePath,
+        isOfRun: Bool = true
+    ) -> Bool {
         filters.withLock { filters in
+            if isOfRun, isOvertaken.load(ordering: .sequentiallyConsistent) { return true }
+            // The next run and a change beside the last one may both get here.
+            if filters[path]?.balance == new { return true }
             guard let filter = filters.removeValue(forKey: path) else { return false }
             do throws(NetlinkRefusal) {
                 let next = try filter.socket.changeFilter(at: filter.generation) { batch in

@@ -34,10 +34,11 @@ extension DataPlane {
         }
         guard let work = changeMeanwhile(change) else { return await submit(change) }
         let reconciler = Reconciler(settings: settings)
-        _ = await onThread { () throws(OverlayProblem) in
+        let result = await onThread { () throws(OverlayProblem) in
             reconciler.balance(work.tables, work.filters)
         }
-        return nil
+        // The caller confirms drains next, so the kernel must have the change.
+        return (try? result.get()) == true ? nil : await submit { _ in }
     }
 
     /// Answers published ports at these addresses of the node; nil: at none.

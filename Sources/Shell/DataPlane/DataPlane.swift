@@ -282,6 +282,7 @@ package final class DataPlane: Sendable {
             if !state.isRunning { return nil }
             body(&state)
             state.isChanged = true
+            state.memory.filters.isOvertaken.store(true, ordering: .sequentiallyConsistent)
             return (state.tables, state.memory.filters)
         }
     }
@@ -323,6 +324,7 @@ package final class DataPlane: Sendable {
                 state.repair = nil
                 state.isBalancing = true
                 state.dead = [:]
+                state.memory.filters.isOvertaken.store(false, ordering: .sequentiallyConsistent)
             }
             return state
         }

@@ -96,8 +96,8 @@ struct Reconciler: Sendable {
 
     /// Changes the backends in all packet filters that are loaded, beside a run.
     ///
-    /// The next run corrects what this one misses.
-    func balance(_ tables: OverlayTables, _ filters: ContainerFilters) {
+    /// Returns whether that has worked; the next run corrects what this one misses.
+    func balance(_ tables: OverlayTables, _ filters: ContainerFilters) -> Bool {
         var view = KernelView()
         view.balances = filters.balances(isLooking: false)
         var tables = tables
@@ -105,12 +105,17 @@ struct Reconciler: Sendable {
             tables.containers.append(mesh)
         }
         tables.containers.removeAll { view.balances[$0.namespace] == nil }
+        var isComplete = true
         for operation in OverlayPlan(balancing: tables, from: view).steps.flatMap(\.operations) {
-            guard case .container(let path) = operation.place,
-                case .changeBalance(let change, let new) = operation.action
-            else { continue }
-            _ = filters.change(change, to: new, in: path)
+            if case .container(let path) = operation.place,
+                case .changeBalance(let change, let new) = operation.action,
+                filters.change(change, to: new, in: path, isOfRun: false)
+            {
+                continue
+            }
+            isComplete = false
         }
+        return isComplete
     }
 
     /// Keeps published ports from other programs, and takes those out that such programs have.

@@ -212,6 +212,45 @@ struct ServiceTests {
             _ = try await dead.run("nft delete table ip mute")
         }
     }
+
+    @Test("work that began before a backend was removed does not bring it back")
+    func overtaking() async throws {
+        try await Self.withServers(1) { spaces, plane in
+            try await withBackground(spaces.containers[0].inside + ["nft", "monitor"]) { monitor in
+                func isSeen(_ number: Int) async -> Bool {
+                    _ = await plane.setServices(Self.services([Self.first: [number]]))
+                    return monitor.output.contains(" : \(Self.backend(number)) ")
+                }
+                let isListening = await eventually { await [isSeen(1), isSeen(2)].contains(true) }
+                #expect(isListening)
+                for number in 100..<120 {
+                    async let repair = plane.repair(.all)
+                    // The repair has begun by then, and is still reading the kernel.
+                    try await Task.sleep(for: .milliseconds(2))
+                    _ = await (isSeen(number), repair)
+                }
+                #expect(await eventually { await isSeen(3) })
+                let added = monitor.output.split(separator: "\n").filter { $0.hasPrefix("add") }
+                for number in 100..<120 {
+                    #expect(added.count { $0.contains(" : \(Self.backend(number)) ") } == 1)
+                }
+            }
+        }
+    }
+
+    @Test("closed connections to a dead backend stay, since clients use their ports again")
+    func closed() async throws {
+        try await Self.withServers(3) { spaces, plane in
+            let asker = spaces.containers[0]
+            #expect(await plane.setServices(Self.services([Self.first: [1]])) == [])
+            #expect(try await Teller.ask(asker, "tcp", Self.first) == ["\(Self.first) 1"])
+            let dead: [OverlayID: Set] = [NodeSpaces.networks[0].id: [Self.backend(1)]]
+            #expect(await plane.setServices(Self.services([Self.first: [2]]), dead: dead) == [])
+            let count = try await asker.run("cat /proc/sys/net/netfilter/nf_conntrack_count")
+            // The last of the 60 may still be closing.
+            #expect(Int(count.text) ?? 0 >= 59)
+        }
+    }
 }
 
 /// Programs in containers: a server that tells its number on port 7, and its clients.

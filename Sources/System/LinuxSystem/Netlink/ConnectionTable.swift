@@ -9,6 +9,11 @@ private enum Number {
     static let original: UInt16 = 1
     static let reply: UInt16 = 2
     static let status: UInt16 = 3
+    static let details: UInt16 = 4
+    static let id: UInt16 = 12
+    static let tcp: UInt16 = 1
+    static let tcpState: UInt16 = 1
+    static let timeWait: UInt8 = 7
     static let addresses: UInt16 = 1
     static let source: UInt16 = 1
     static let destination: UInt16 = 2
@@ -60,18 +65,24 @@ extension NetlinkSocket {
         if let count, count.allSatisfy({ $0 == 0 }) { return }
         let all = try send { $0.add(Number.connections, Number.get, .dump) }
         for part in all {
+            // A new connection with the same ports replaces a closed one, and may do so before it
+            // is deleted here.
+            if part[Number.details, Number.tcp, Number.tcpState]?.first == Number.timeWait {
+                continue
+            }
             guard let connection = TrackedConnection(part), isOutdated(connection),
                 let key = part[Number.original]
             else { continue }
-            try forget(key)
+            try forget(key, id: part[Number.id])
         }
     }
 
-    private func forget(_ key: ArraySlice<UInt8>) throws(NetlinkRefusal) {
+    private func forget(_ key: ArraySlice<UInt8>, id: ArraySlice<UInt8>?) throws(NetlinkRefusal) {
         do throws(NetlinkRefusal) {
             try send { messages in
                 messages.add(Number.connections, Number.delete) { message in
                     message.nest(Number.original) { $0.append(key) }
+                    if let id { message.put(Number.id, id) }
                 }
             }
         } catch  where error.isMissing {
