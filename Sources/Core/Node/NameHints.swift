@@ -49,6 +49,8 @@ package struct NameHints: Sendable {
         }
     }
 
+    /// The likely reasons why a container cannot resolve a name.
+    ///
     /// `networks`: those of the container. `others`: further names that it resolves.
     package func hints(
         for text: String,

@@ -39,7 +39,7 @@ package final class PortRelay: Sendable {
     /// The ports that answer over IPv4 only, with the reasons.
     package var problems: [String] { failures.withLock { $0 } }
 
-    /// Opens and closes ports; connections stay. It blocks until that is done.
+    /// Opens and closes ports, and blocks until that is done; connections stay.
     ///
     /// `isRepair`: whether to look for new addresses of the node, and retry ports that were in use.
     package func update(_ ports: PublishedPorts?, isRepair: Bool = false) {

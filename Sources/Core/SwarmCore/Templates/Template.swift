@@ -44,6 +44,8 @@ package struct Template: Sendable {
     /// The templates of `define` and `block`, by name.
     let definitions: [[UInt8]: [Node]]
 
+    /// Parses a template.
+    ///
     /// `readsFiles`: whether `env`, `secret` and `config` exist, as in secrets and configs.
     /// `isStrict`: false takes a `{{` that is never closed as text, as earlier versions did.
     ///
