@@ -124,7 +124,9 @@ enum TemplateValue: Hashable, Sendable {
         case .bool(let value): return Array("\(value)".utf8)
         case .int(let value): return Array("\(value)".utf8)
         case .float(let value):
-            return Array((Int64(exactly: value).map { "\($0)" } ?? "\(value)").utf8)
+            // `Int64(exactly:)` would need libm, which programs that use this library may not link.
+            let isWhole = value.magnitude < 1e18 && Double(Int64(value)) == value
+            return Array((isWhole ? "\(Int64(value))" : "\(value)").utf8)
         case .string(let bytes): return bytes
         case .map(let members):
             let pairs = members.map { Array("\($0.name):".utf8) + $0.value.bytes }
