@@ -174,6 +174,27 @@ struct TableLeaveTests {
         #expect(owner == cluster.nodes[0].alive.node)
     }
 
+    @Test("containers' addresses outlast a slow restart, and end with the earlier run")
+    func keepsAddresses() {
+        var cluster = formed()
+        let key = EntryKey(.peers, Array("task".utf8))
+        cluster.queueBroadcast(0, .change([NetworkDB.OwnChange(front, key, [1])]))
+        cluster.run(milliseconds: 500)
+        cluster.queueBroadcast(0, .restart)
+        cluster.run(milliseconds: 300)
+        cluster.add(0, boot: 2)
+        for other in 1..<3 {
+            cluster.introduce(0, to: other)
+            cluster.introduce(other, to: 0)
+            cluster.pushPullStates(0, other, isJoin: true)
+        }
+        cluster.attach(0, front)
+        cluster.run(milliseconds: 20_000)
+        #expect(cluster.nodes[1].seen[front]?[key] == [1])
+        cluster.run(milliseconds: 20_000)
+        #expect(cluster.nodes[1].seen[front]?[key] == nil)
+    }
+
     @Test("a late message about an earlier run does not affect the current run's entries")
     func hearsRunsOutOfOrder() {
         var cluster = formed()

@@ -275,10 +275,14 @@ extension NetworkDB {
 
     /// Deletes the entries that an earlier run of this node left in a network and this run did not
     /// write.
+    ///
+    /// Containers' addresses stay until the earlier run is forgotten: this run announces them only
+    /// after asking the engine, which takes long on a busy machine.
     mutating func settleHandover(of network: NetworkID, at now: Moment) {
         guard let identity, let left = networks[network], !left.isLeaving else { return }
         for name in names where nodes[name]?.identity?.id == identity.id && name != own {
-            for entry in left.entries.entries(of: name) where !entry.isDeleted {
+            for entry in left.entries.entries(of: name)
+            where !entry.isDeleted && entry.entry.table != .peers {
                 write(.delete, entry.entry, in: network, entry.value, at: now)
                 if entry.isVisible { notifyReader(entry, of: network, entry.value, nil) }
             }
