@@ -78,7 +78,7 @@ extension ControlState {
     }
 }
 
-/// The addresses of a network namespace; none if it is gone.
+/// The IP addresses in a network namespace; empty if the namespace no longer exists.
 private func addresses(in path: String) -> [IPAddress] {
     let found = try? NetworkNamespace.inside(path: path) { () throws(SystemError) in
         try NetworkInterfaces.addresses().map(\.address)
