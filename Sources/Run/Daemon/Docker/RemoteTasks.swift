@@ -8,16 +8,27 @@ import Synchronization
 
 /// Passes a manager's requests for the containers of tasks on to their nodes.
 ///
-/// Each request has a TLS connection of its own, so a large copy delays no heartbeat. The node
+/// Requests use TLS connections of their own, so a large copy delays no heartbeat. The node
 /// confirms each part of the input, and its reply goes to the client as it is.
 final class RemoteTasks: Sendable {
     /// Parts of the input that may wait at the node; each has a little over 256 KiB at most.
     private static let window = 2
     private static let execsMax = 4_096
+    private static let heldBytesMax = 1 << 20
+
+    /// A connection to the node of one task.
+    private struct Call {
+        let log: PortLog
+        /// Until then it takes more requests: one `docker exec` makes four.
+        let expiry = ContinuousClock.now + .seconds(2)
+
+        var isExpired: Bool { expiry <= .now }
+    }
 
     private let swarm: SwarmService
     /// The tasks of the latest execs on other nodes.
     private let execs = Mutex<[(id: String, task: TaskID)]>([])
+    private let idle = Mutex<[TaskID: Call]>([:])
 
     init(_ swarm: SwarmService) { self.swarm = swarm }
 
@@ -43,7 +54,7 @@ final class RemoteTasks: Sendable {
         _ input: APIInput,
         for task: SwarmTask
     ) async throws(DockerFault) -> APIAnswer {
-        let call = try await open(for: task)
+        let call = try await call(for: task)
         let head = TaskCall.Head(request, docker, from: swarm.settings.machine.name)
         swarm.host.around.logger.info(
             "request for a task on another node",
@@ -56,22 +67,44 @@ final class RemoteTasks: Sendable {
             let (room, confirm) = AsyncStream.makeStream(of: Void.self)
             for _ in 0..<Self.window { confirm.yield() }
             try await withThrowingTaskGroup(of: Void.self) { group in
-                group.addTask { try await Self.send(head, request.body, input, to: call, room) }
-                var reply: [UInt8] = []
-                while let frame = try await call.next() {
+                group.addTask {
+                    try await Self.send(head, request.body, input, to: call.log, room)
+                }
+                // The client's next request follows a short reply at once, and needs the exec's id
+                // to be noted and the call to be idle.
+                var held: [UInt8] = []
+                while let frame = try await call.log.next() {
                     if frame.stream == .system { confirm.yield() }
                     guard frame.stream == .output else { continue }
-                    // The client may start the exec as soon as it has its id.
-                    if head.createsExec {
-                        reply += frame.text
-                    } else {
-                        try await output.write(frame.text)
+                    if frame.text.isEmpty {
+                        keep(call, for: task.id)
+                        break
                     }
+                    held += frame.text
+                    if head.isShort, held.count < Self.heldBytesMax { continue }
+                    try await output.write(held)
+                    held = []
                 }
                 group.cancelAll()
-                note(execIn: reply, of: task.id)
-                try await output.write(reply)
+                if head.createsExec { note(execIn: held, of: task.id) }
+                try await output.write(held)
             }
+        }
+    }
+
+    private func call(for task: SwarmTask) async throws(DockerFault) -> Call {
+        if let call = idle.withLock({ $0.removeValue(forKey: task.id) }), !call.isExpired {
+            return call
+        }
+        return Call(log: try await open(for: task))
+    }
+
+    private func keep(_ call: Call, for task: TaskID) {
+        idle.withLock { $0[task] = call }
+        Task { [expiry = call.expiry] in
+            // Closes the connection if no request has taken it by then.
+            try? await Task.sleep(until: expiry)
+            idle.withLock { if $0[task]?.isExpired == true { $0[task] = nil } }
         }
     }
 

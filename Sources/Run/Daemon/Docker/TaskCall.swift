@@ -7,12 +7,18 @@ import JSONWire
 import Logging
 import Node
 import SwarmCore
+import Synchronization
 
-/// Carries out a manager's request for the container of one of this node's tasks.
+/// Carries out a manager's requests for the container of one of this node's tasks.
 ///
 /// The node writes the request line itself, so a manager reaches no other container or route.
+///
+/// An empty part after a reply tells the manager that the call takes another request.
 struct TaskCall: Sendable {
-    /// The first message of a call; the bytes of the request's body follow, and then an empty one.
+    /// A call takes no request later than this, so that a demoted manager keeps no access.
+    private static let lifetime = Duration.seconds(30)
+
+    /// The first message of a request; the bytes of its body follow, and then an empty one.
     struct Head: Codable {
         let manager: String
         let method: String
@@ -24,6 +30,8 @@ struct TaskCall: Sendable {
         /// Whether the connection is the engine's from the head on.
         let isRaw: Bool
         let isChunked: Bool
+        /// Missing if the manager expects the call to end with the reply.
+        var keepsCall: Bool? = true
 
         init(_ request: APIRequest, _ docker: DockerRequest, from manager: String) {
             let mode = EngineProxy.bodyMode(of: request)
@@ -46,6 +54,8 @@ struct TaskCall: Sendable {
 
         var summary: String { "\(method) \(path.first ?? "") \(path.last ?? "")" }
         var createsExec: Bool { path.last == "exec" }
+        /// Whether the reply is small and no stream.
+        var isShort: Bool { createsExec || path.last == "json" }
     }
 
     let around: SwarmHost.Surroundings
@@ -58,9 +68,24 @@ struct TaskCall: Sendable {
             let socket = around.socket.own.first
         else { throw NodeFault(.failed, "the node has no container of this task") }
         try await call.write(LogFrame(.system, []))
-        let head = try Head(callBytes: try await call.next())
         // Through this daemon's socket, the container is described as it is here.
         let http = HTTPClient(socketPath: socket)
+        let end = ContinuousClock.now + Self.lifetime
+        var next: [UInt8]? = try await call.next()
+        while let bytes = next, ContinuousClock.now < end {
+            let head = try Head(callBytes: bytes)
+            let local = try await begin(head, for: task, in: container, http)
+            next = try await Self.relay(head, between: call, and: local)
+        }
+    }
+
+    /// Checks a request and sends its head to this node's socket.
+    private func begin(
+        _ head: Head,
+        for task: SwarmTask,
+        in container: String,
+        _ http: HTTPClient
+    ) async throws -> HTTPCall {
         let target = try await target(of: head, in: container, http)
         around.logger.info(
             "request of a manager for a task",
@@ -75,29 +100,45 @@ struct TaskCall: Sendable {
             throw NodeFault(.failed, "invalid request")
         }
         let local = try await http.connectRaw()
-        defer { local.close() }
-        try await local.write(Array(lines.joined(separator: "\r\n").utf8))
-        try await withThrowingTaskGroup(of: Void.self) { group in
-            group.addTask {
+        do {
+            try await local.write(Array(lines.joined(separator: "\r\n").utf8))
+        } catch {
+            local.close()
+            throw error
+        }
+        return local
+    }
+
+    /// Passes on a request's body and its reply; returns the head of the next request, if any.
+    private static func relay(
+        _ head: Head,
+        between call: LogSender,
+        and local: HTTPCall
+    ) async throws -> [UInt8]? {
+        let isInputOver = Atomic(false)
+        return try await withThrowingTaskGroup(of: [UInt8].self) { group in
+            defer { group.cancelAll() }
+            group.addTask { @Sendable in
                 // Once the manager has gone, nobody reads the reply.
                 defer { local.close() }
-                while true {
-                    let bytes = try await call.next()
-                    if bytes.isEmpty {
-                        if head.isRaw { try? await local.finish() }
-                        continue
-                    }
+                while case let bytes = try await call.next(), !bytes.isEmpty {
                     // The engine may answer before the end of a body.
                     try? await local.write(bytes)
                     try await call.write(LogFrame(.system, []))
                 }
+                isInputOver.store(true, ordering: .releasing)
+                if head.isRaw { try? await local.finish() }
+                return try await call.next()
             }
             while let part = try await local.next() {
                 for start in stride(from: 0, to: part.count, by: 512 << 10) {
                     try await call.write(LogFrame(.output, Array(part[start...].prefix(512 << 10))))
                 }
             }
-            group.cancelAll()
+            // Input that is still on its way would be taken for the next request.
+            guard head.keepsCall == true, isInputOver.load(ordering: .acquiring) else { return nil }
+            try await call.write(LogFrame(.output, []))
+            return try? await group.next()
         }
     }
 
