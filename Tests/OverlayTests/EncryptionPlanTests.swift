@@ -58,7 +58,23 @@ struct EncryptionPlanTests {
         tables.encryption?.peers[IPv4Address(192, 0, 2, 2)] = try Self.key("c")
         let actions = operations(view, tables).map(\.action)
         let (encryption, end) = (try #require(tables.encryption), try #require(tables.tunnel))
-        #expect(actions.count == 2 && actions.first == .setWireGuard(encryption, end))
+        #expect(actions.dropLast() == [.wait(milliseconds: 25), .setWireGuard(encryption, end)])
+    }
+
+    @Test("neighbouring nodes start WireGuard at different times, so their handshakes do not cross")
+    func turns() throws {
+        var tables = try tables()
+        var waits: Set<Int32> = []
+        for host in UInt8(1)...8 {
+            tables.tunnel = TunnelEnd(address: IPv4Address(192, 0, 2, host), port: 4789, mtu: 1500)
+            let actions = operations(KernelView(), tables).map(\.action)
+            for case .wait(let time) in actions.prefix(while: {
+                $0 != .addWireGuard("wg-a", mtu: 1440)
+            }) {
+                waits.insert(time)
+            }
+        }
+        #expect(waits.count == 8)
     }
 
     @Test("without a key there is no tunnel, and a problem")

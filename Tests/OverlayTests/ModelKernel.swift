@@ -223,7 +223,7 @@ struct ModelKernel: Equatable {
                 throw Refusal(description: "no rule \(rule)")
             }
             forwardFilter?.rules[rule.chain]?.remove(at: place)
-        case .removeEarlierAnswerRule: break
+        case .removeEarlierAnswerRule, .wait: break
         case .addWireGuard, .setWireGuard, .addDefaultRoute:
             throw Refusal(description: "the model has no WireGuard")
         case .setFirewallZone: throw Refusal(description: "firewalld is not running")

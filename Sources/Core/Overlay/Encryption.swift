@@ -57,7 +57,10 @@ package struct Encryption: Hashable, Sendable {
         let old = shown?[device]
         let isKept = old.map { $0.mark.hasPrefix(prefix) && $0.mtu == mtu && $0.isUp } ?? false
         if isKept, old?.mark == mark { return [] }
-        var steps: [(OverlayPlace, OverlayAction)] = []
+        // Nodes get new peers at the same moment. Two handshakes that cross both fail, and the
+        // next attempt comes 5 to 15 s later, so nodes take turns by their addresses.
+        let turn = Int32(end.address.value % 8) * 25
+        var steps: [(OverlayPlace, OverlayAction)] = [(.node, .wait(milliseconds: turn))]
         if shown == nil { steps.append((.node, .addNamespace(.wireGuard))) }
         if !isKept {
             if old != nil { steps.append((place, .remove(device))) }

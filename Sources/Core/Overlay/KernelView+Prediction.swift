@@ -33,7 +33,7 @@ extension KernelView {
             }
         case .raise(let name): change(place) { $0[name]?.isUp = true }
         case .addRoute, .reflect, .stopLearning, .setAnswerRoute, .addAnswerRule,
-            .removeEarlierAnswerRule, .setWireGuard, .addDefaultRoute:
+            .removeEarlierAnswerRule, .setWireGuard, .addDefaultRoute, .wait:
             break
         case .join(let port, let bridge):
             change(place) { devices in

@@ -45,6 +45,7 @@ package enum OverlayAction: Hashable, Sendable {
     /// Replaces the interface's key, port and peers; sessions with the remaining peers go on.
     case setWireGuard(Encryption, TunnelEnd)
     case addDefaultRoute(interface: String)
+    case wait(milliseconds: Int32)
     /// Sets the node behind a tunnel that has a hardware address; nil removes it.
     case setNode(IPv4Address?, of: HardwareAddress, tunnel: String)
     /// Sets what containers hear that ask for an address's hardware address; nil removes it.

@@ -23,6 +23,7 @@ package struct OperationRunner: Sendable {
         case balance(Balance, ContainerFilters, NamespacePath)
         case rows([TunnelRow], tunnel: String)
         case wireGuard(String, mtu: Int, namespace: String)
+        case wait(milliseconds: Int32)
     }
 
     /// Carries out the operations in order, up to the first that fails; returns why it did.
@@ -104,6 +105,7 @@ package struct OperationRunner: Sendable {
             .wireGuard(name, mtu: mtu, namespace: settings.path(of: .network(.wireGuard)))
         case .setWireGuard(let encryption, let end):
             .program(WireGuard.configuring(encryption, at: end))
+        case .wait(let milliseconds): .wait(milliseconds: milliseconds)
         case .loadRules(let rules): .program(.nft(settings.text(of: rules)))
         case .removeRules(let table): .program(.nft(settings.removal(of: table)))
         case .addForwardRule(let rule, let number):
@@ -140,6 +142,10 @@ package struct OperationRunner: Sendable {
             return nil
         case .balance(let balance, let filters, let path): return filters.load(balance, in: path)
         case .wireGuard(let name, let mtu, let path): return WireGuard.add(name, mtu: mtu, in: path)
+        case .wait(let milliseconds):
+            var events: [Poller.Event] = []
+            try? Poller().wait(milliseconds: milliseconds, into: &events)
+            return nil
         case .rows(let rows, let tunnel):
             do {
                 try NetlinkSocket(.routes).set(rows, of: tunnel)

@@ -31,7 +31,7 @@ extension OverlayAction {
         case .addNamespace, .removeNamespace, .set, .addAnswerRule, .remove, .loadRules,
             .removeRules, .loadBalance, .changeBalance, .addForwardRule, .removeForwardRule,
             .setFirewallZone, .addWireGuard, .setWireGuard, .removeEarlierAnswerRule,
-            .setNode, .setNeighbour:
+            .setNode, .setNeighbour, .wait:
             nil
         }
     }
