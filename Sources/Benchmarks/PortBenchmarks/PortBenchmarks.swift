@@ -12,8 +12,10 @@ import SwarmCore
 enum PortBenchmarks {
     static func main() async throws {
         let arguments = CommandLine.arguments
-        if arguments.count == 4, arguments[1] == "nodes", let count = Int(arguments[3]) {
-            let nodes = try await BenchNode.join(count, token: arguments[2], runsTasks: false)
+        // `nodes TOKEN COUNT` joins idle nodes to a swarm, `workers` ones that run tasks.
+        if arguments.count == 4, let count = Int(arguments[3]) {
+            let runsTasks = arguments[1] == "workers"
+            let nodes = try await BenchNode.join(count, token: arguments[2], runsTasks: runsTasks)
             while readLine() != nil {}
             for node in nodes { try await node.stop() }
             return
