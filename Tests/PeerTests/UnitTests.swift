@@ -25,6 +25,8 @@ struct UnitTests {
     func keys() throws {
         #expect(Self.value("NoNewPrivileges") == "yes")
         #expect(Self.value("SystemCallFilter") == "@system-service @mount setns")
+        // Both make systemd block openat2.
+        #expect(Self.value("RestrictSUIDSGID") == "" && Self.value("DynamicUser") == "")
         #expect(Self.value("NotifyAccess") == "main")
         #expect(Self.value("Restart") == "on-failure")
         #expect(Self.value("StartLimitIntervalSec") == "0")

@@ -10,10 +10,14 @@ waggle_on() { WAGGLE_SOCKET=$work/$1/waggle.sock "$waggle" "${@:2}"; }
 # Runs a command in a node's network namespace.
 at() { nsenter "--net=/run/netns/node$1" "${@:2}"; }
 
+# The daemon has only the capabilities that the package's unit leaves it.
 start_daemon() {
+    local allowed
+    allowed=$(sed -n 's/^CapabilityBoundingSet=/ /; T; s/ CAP_/,+/g; s/.*/\L&/p' "$root/docs/reference/waggle.service")
     WAGGLE_ENGINE_SOCKET=$work/$1/engine/engine.sock WAGGLE_API_SOCKET=$work/$1/waggle.sock \
         WAGGLE_STATE_DIRECTORY=/run/state$1 RUNTIME_DIRECTORY=/run/waggle$1 \
-        nsenter "--net=/run/netns/node$1" "$waggle" daemon --name "node$1" &>> "$work/$1/log" &
+        nsenter "--net=/run/netns/node$1" setpriv --bounding-set "-all$allowed" --no-new-privs \
+        "$waggle" daemon --name "node$1" &>> "$work/$1/log" &
     daemons[$1]=$!
     eventually "Waggle runs on node$1" on "$1" ps
 }
