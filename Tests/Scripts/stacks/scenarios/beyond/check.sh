@@ -25,8 +25,8 @@ for name in shop_web.1 "$(on 2 ps --format '{{.Names}}' --filter name=shop_web)"
     check "exec reaches $name" prints '^first key' docker exec "$name" cat /www/key
 done
 at 1 nft 'table inet count { chain in { type filter hook input priority 0; tcp dport 2377 tcp flags == syn counter; }; }'
-check "five execs run side by side, and five in a row" eval "seq 5 | xargs -P 5 -n 1 docker exec shop_web.1 echo | sort | xargs | grep '1 2 3 4 5' &&
-    seq 5 | xargs -n 1 docker exec shop_web.1 echo | xargs | grep '1 2 3 4 5'"
+check "five execs run side by side, and five in a row" eval "seq 5 | xargs -P 5 -n 1 docker exec shop_web.1 busybox echo | sort | xargs | grep '1 2 3 4 5' &&
+    seq 5 | xargs -n 1 docker exec shop_web.1 busybox echo | xargs | grep '1 2 3 4 5'"
 check "their 40 requests share connections" prints 'packets [12]?[0-9] ' at 1 nft list table inet count
 eventually "which close after use" eval "[ \$(at 2 ss -Htn dport = 2377 | wc -l) -eq 1 ]"
 check "the task has its device" docker exec shop_web.1 sh -c 'test -c /dev/sensor && : < /dev/sensor'
