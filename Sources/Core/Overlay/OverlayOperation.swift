@@ -45,6 +45,7 @@ package enum OverlayAction: Hashable, Sendable {
     /// Replaces the interface's key, port and peers; sessions with the remaining peers go on.
     case setWireGuard(Encryption, TunnelEnd)
     case addDefaultRoute(interface: String)
+    /// Delays the operations that follow it.
     case wait(milliseconds: Int32)
     /// Sets the node behind a tunnel that has a hardware address; nil removes it.
     case setNode(IPv4Address?, of: HardwareAddress, tunnel: String)

@@ -143,6 +143,7 @@ package struct OperationRunner: Sendable {
         case .balance(let balance, let filters, let path): return filters.load(balance, in: path)
         case .wireGuard(let name, let mtu, let path): return WireGuard.add(name, mtu: mtu, in: path)
         case .wait(let milliseconds):
+            // A poller without descriptors only sleeps. Runs have a thread that may block.
             var events: [Poller.Event] = []
             try? Poller().wait(milliseconds: milliseconds, into: &events)
             return nil

@@ -14,6 +14,7 @@ final class RemoteTasks: Sendable {
     /// Parts of the input that may wait at the node; each has a little over 256 KiB at most.
     private static let window = 2
     private static let execsMax = 4_096
+    /// A short reply is held back until its end, unless it exceeds this.
     private static let heldBytesMax = 1 << 20
 
     /// A connection to the node of one task.
@@ -28,6 +29,7 @@ final class RemoteTasks: Sendable {
     private let swarm: SwarmService
     /// The tasks of the latest execs on other nodes.
     private let execs = Mutex<[(id: String, task: TaskID)]>([])
+    /// At most one connection for each task that waits for another request.
     private let idle = Mutex<[TaskID: Call]>([:])
 
     init(_ swarm: SwarmService) { self.swarm = swarm }
@@ -102,7 +104,7 @@ final class RemoteTasks: Sendable {
     private func keep(_ call: Call, for task: TaskID) {
         idle.withLock { $0[task] = call }
         Task { [expiry = call.expiry] in
-            // Closes the connection if no request has taken it by then.
+            // No event marks a client's last request, so a timer closes an unused connection.
             try? await Task.sleep(until: expiry)
             idle.withLock { if $0[task]?.isExpired == true { $0[task] = nil } }
         }

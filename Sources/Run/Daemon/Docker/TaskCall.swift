@@ -15,7 +15,7 @@ import Synchronization
 ///
 /// An empty part after a reply tells the manager that the call takes another request.
 struct TaskCall: Sendable {
-    /// A call takes no request later than this, so that a demoted manager keeps no access.
+    /// A call takes no new request after this, so that a demoted manager cannot go on using it.
     private static let lifetime = Duration.seconds(30)
 
     /// The first message of a request; the bytes of its body follow, and then an empty one.
