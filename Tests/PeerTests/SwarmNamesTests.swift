@@ -57,7 +57,9 @@ struct SwarmNamesTests {
         let networks = try await worker.done("network ls -f driver=overlay --format {{.Name}}")
         #expect(networks.split(separator: "\n").sorted() == ["ingress", "shop"])
         #expect(try await worker.done("network inspect shop").contains(client))
-        let events = try await worker.done("events --since 10m --until 0s")
+        // `--until 0s` would round down to a whole second, and miss the newest events.
+        let now = Date.now.timeIntervalSince1970
+        let events = try await worker.done("events --since 10m --until \(now)")
         #expect(events.contains("name=shop") && !events.contains("waggle-net"), "\(events)")
     }
 

@@ -108,7 +108,7 @@ struct SwarmSessionTests {
 
     /// The swarm's events and those of the container engine are one list.
     private func events(_ session: SwarmSession) async throws {
-        let now = Int(Date.now.timeIntervalSince1970)
+        let now = Date.now.timeIntervalSince1970
         let format = #"{{.Type}} {{.Action}} {{index .Actor.Attributes "name"}}"#
         let period = ["--since", "\(now - 600)", "--until", "\(now)"]
         let events = try await session.done(["events", "--format", format] + period)
