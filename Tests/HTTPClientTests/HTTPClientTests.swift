@@ -1,5 +1,8 @@
 import HTTPClient
 import InProcess
+import NIOCore
+import NIOPosix
+import Synchronization
 import Testing
 
 @Suite("The client of a unix socket")
@@ -67,6 +70,39 @@ struct HTTPClientTests {
             #expect(!server.isFlushed)
             while let part = try await call.next() { taken += part.count }
             #expect(taken == count)
+        }
+    }
+
+    @Test("a reply is forwarded whole, and only as fast as the receiver takes it")
+    func forwarded() async throws {
+        let count = 8 << 20
+        try await ScriptedServer.run(.flood(count)) { server in
+            let (_, call) = try await HTTPClient(socketPath: server.path)
+                .open(HTTPRequest("GET", "/"), timeoutMilliseconds: 60_000)
+            let taken = Atomic(0)
+            try await call.forward { parts in
+                let size = parts.reduce(0) { $0 + $1.readableBytes }
+                let before = taken.add(size, ordering: .relaxed).oldValue
+                if before < count / 4 { #expect(!server.isFlushed) }
+                // The delay gives the client time to read ahead as far as it would.
+                let loop = MultiThreadedEventLoopGroup.singleton.next()
+                return loop.scheduleTask(in: .milliseconds(20)) {}.futureResult
+            }
+            #expect(taken.load(ordering: .relaxed) == count)
+        }
+    }
+
+    @Test("forwarding ends when the receiver fails")
+    func forwardingFails() async throws {
+        try await ScriptedServer.run(.flood(8 << 20)) { server in
+            let (_, call) = try await HTTPClient(socketPath: server.path)
+                .open(HTTPRequest("GET", "/"), timeoutMilliseconds: 60_000)
+            let loop = MultiThreadedEventLoopGroup.singleton.next()
+            await #expect(throws: HTTPClientError.self) {
+                try await call.forward { _ in loop.makeFailedFuture(ChannelError.ioOnClosedChannel)
+                }
+            }
+            #expect(!server.isFlushed)
         }
     }
 

@@ -84,6 +84,11 @@ struct SwarmProxyTests {
 
     private func objects(_ both: BothSockets) async throws {
         try await both.compare("docker save box:1 | docker load", shows: "Loaded image: box:1")
+        try await both.compare("docker save -o none.tar no/such:1", shows: "does not exist")
+        // After an image, the client's next request still reaches the swarm.
+        let next =
+            #"api /services http://d/images/box:1/get -o /dev/null --next -s --unix-socket "$SOCKET""#
+        #expect(try await both.run(Self.raw + next, at: both.session.node.socket) == "[]")
         let copy = "echo x > 'a b%'; docker cp -q 'a b%' box:/; docker cp 'box:/a b%' - | tar -xO"
         try await both.compare(copy, shows: "x")
         try await both.compare("docker inspect box; docker logs box", shows: "\"Running\": true")
@@ -92,8 +97,10 @@ struct SwarmProxyTests {
             "docker network disconnect bridge box; docker network connect bridge box; "
             + "docker inspect -f '{{len .NetworkSettings.Networks}}' box"
         try await both.compare(connect, shows: "1")
-        let header = Self.raw + #"api /images/json -H "X-Registry-Config: $(printf %060000d 0)""#
-        try await both.compare(header, shows: "box:1")
+        // The engine lists images of the same second in any order.
+        let header =
+            #"api /images/json -H "X-Registry-Config: $(printf %060000d 0)" | jq 'sort_by(.Id)'"#
+        try await both.compare(Self.raw + header, shows: "box:1")
     }
 
     private func versions(_ both: BothSockets) async throws {

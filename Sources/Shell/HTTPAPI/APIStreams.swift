@@ -1,3 +1,4 @@
+package import NIOCore
 import Synchronization
 
 /// How a handler answers a request: with a whole response, a stream, or by taking the connection.
@@ -73,17 +74,20 @@ package final class APIInput: Sendable {
 
     static let bytesMax = 256 << 10
 
+    /// The event loop of the client's connection; nil for the empty input.
+    package let loop: (any EventLoop)?
     private let state = Mutex(State())
     /// Lets the connection read again.
     private let resume: @Sendable () -> Void
 
-    init(resume: @escaping @Sendable () -> Void) {
+    init(loop: (any EventLoop)?, resume: @escaping @Sendable () -> Void) {
+        self.loop = loop
         self.resume = resume
     }
 
     /// An input that has ended.
     static let empty: APIInput = {
-        let input = APIInput {}
+        let input = APIInput(loop: nil) {}
         input.finish()
         return input
     }()
@@ -146,8 +150,10 @@ package final class APIInput: Sendable {
 
 /// Bytes to a client: the body of a streamed response, or a raw answer.
 package struct APIOutput: Sendable {
-    /// Writes the bytes and then calls the closure, with false if they were not sent.
-    let send: @Sendable ([UInt8], @escaping @Sendable (Bool) -> Void) -> Void
+    /// Writes buffers; the future succeeds when the system has taken them.
+    package typealias Sender = @Sendable ([ByteBuffer]) -> EventLoopFuture<Void>
+
+    let send: Sender
     /// Closes the connection.
     let close: @Sendable () -> Void
 
@@ -157,13 +163,21 @@ package struct APIOutput: Sendable {
     /// connection is closed then.
     package func write(_ bytes: [UInt8]) async throws(APIConnectionLost) {
         if bytes.isEmpty { return }
-        let isSent = await withTaskCancellationHandler {
-            await withCheckedContinuation { done in
-                send(bytes) { done.resume(returning: $0) }
-            }
+        do {
+            try await write { send in try await send([ByteBuffer(bytes: bytes)]).get() }
+        } catch {
+            throw APIConnectionLost()
+        }
+    }
+
+    /// Lets `source` send buffers itself, such as those of another connection.
+    ///
+    /// Cancelling the task closes the connection, which fails what is still being sent.
+    package func write(from source: (@escaping Sender) async throws -> Void) async throws {
+        try await withTaskCancellationHandler {
+            try await source(send)
         } onCancel: {
             close()
         }
-        if !isSent { throw APIConnectionLost() }
     }
 }

@@ -39,10 +39,10 @@ extension HTTPConnection {
                 }
             },
             output: APIOutput(
-                send: { bytes, done in
-                    me.eventLoop.execute {
+                send: { parts in
+                    me.eventLoop.flatSubmit {
                         let (connection, context) = me.value
-                        connection.stream(bytes, context, done)
+                        return connection.stream(parts, context)
                     }
                 },
                 close: { channel.close(promise: nil) }
@@ -78,20 +78,16 @@ extension HTTPConnection {
     }
 
     private func stream(
-        _ bytes: [UInt8],
-        _ context: ChannelHandlerContext,
-        _ done: @escaping @Sendable (Bool) -> Void
-    ) {
+        _ parts: [ByteBuffer],
+        _ context: ChannelHandlerContext
+    ) -> EventLoopFuture<Void> {
         guard case .streaming = phase else {
-            done(false)
-            return
+            return context.eventLoop.makeFailedFuture(APIConnectionLost())
         }
-        let part = HTTPServerResponsePart.body(.byteBuffer(ByteBuffer(bytes: bytes)))
         timer?.cancel()
-        context.writeAndFlush(wrapOutboundOut(part)).assumeIsolated().whenComplete { result in
-            self.limitPause(context)
-            if case .success = result { done(true) } else { done(false) }
-        }
+        let written = context.writeAndFlush(parts) { wrapOutboundOut(.body(.byteBuffer($0))) }
+        written.assumeIsolated().whenComplete { _ in self.limitPause(context) }
+        return written
     }
 
     private func end(_ isComplete: Bool, _ context: ChannelHandlerContext) {
@@ -103,9 +99,14 @@ extension HTTPConnection {
         guard case .answering(_, let task) = phase else { return nil }
         phase = .raw(task)
         let channel = context.channel
-        let bound = NIOLoopBound(rawSwitch, eventLoop: context.eventLoop)
+        let loop = context.eventLoop
+        let bound = NIOLoopBound(rawSwitch, eventLoop: loop)
         return APIOutput(
-            send: { bytes, done in bound.eventLoop.execute { bound.value.send(bytes, done) } },
+            send: { parts in
+                loop.flatSubmit {
+                    bound.value.send(parts) ?? loop.makeFailedFuture(APIConnectionLost())
+                }
+            },
             close: { channel.close(promise: nil) }
         )
     }

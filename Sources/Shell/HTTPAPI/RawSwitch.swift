@@ -31,12 +31,9 @@ final class RawSwitch: ChannelDuplexHandler {
         return input
     }
 
-    /// Sends bytes without HTTP's framing; `done` gets false if they were not sent.
-    func send(_ bytes: [UInt8], _ done: @escaping @Sendable (Bool) -> Void) {
-        guard let context else { return done(false) }
-        context.writeAndFlush(wrapOutboundOut(ByteBuffer(bytes: bytes))).whenComplete { result in
-            if case .success = result { done(true) } else { done(false) }
-        }
+    /// Sends bytes without HTTP's framing; returns nil if the connection is closed.
+    func send(_ parts: [ByteBuffer]) -> EventLoopFuture<Void>? {
+        context?.writeAndFlush(parts, as: wrapOutboundOut)
     }
 
     func handlerAdded(context: ChannelHandlerContext) { self.context = context }

@@ -25,6 +25,8 @@ struct ReadGate {
 
     /// An input that opens the gate of `channel` when it is emptied.
     static func input(for channel: any Channel) -> APIInput {
-        APIInput { channel.pipeline.fireUserInboundEventTriggered(Opening()) }
+        APIInput(loop: channel.eventLoop) {
+            channel.pipeline.fireUserInboundEventTriggered(Opening())
+        }
     }
 }

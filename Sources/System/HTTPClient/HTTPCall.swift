@@ -1,10 +1,13 @@
-import NIOCore
+package import NIOCore
 import NIOHTTP1
 
 /// One exchange with a server: a request that was sent, and its reply as it arrives.
 ///
 /// At most one task may wait for the reply at a time, and one may write meanwhile.
 package final class HTTPCall: Sendable {
+    /// Sends buffers on to another connection; the future succeeds when it takes more.
+    package typealias Sender = @Sendable ([ByteBuffer]) -> EventLoopFuture<Void>
+
     private let channel: any Channel
     private let inbox: ReplyInbox
 
@@ -80,7 +83,17 @@ package final class HTTPCall: Sendable {
     /// What has arrived of the body, or of the plain bytes, since the last call; nil at its
     /// end.
     package func next() async throws(HTTPClientError) -> [UInt8]? {
-        try await wait { $0.awaitParts() }.map { Array($0.readableBytesView) }
+        try await wait { $0.awaitParts() }?.reduce(into: []) { $0 += $1.readableBytesView }
+    }
+
+    /// Gives `send` the rest of the body, or of the plain bytes, without copying it.
+    package func forward(to send: @escaping Sender) async throws(HTTPClientError) {
+        let loop = channel.eventLoop
+        try await wait { inbox in
+            let done = loop.makePromise(of: Void.self)
+            inbox.forward(to: send, done)
+            return done.futureResult
+        }
     }
 
     /// Sends a part of a streamed body, or plain bytes, once there is room for it.

@@ -1,4 +1,4 @@
-import NIOCore
+package import NIOCore
 import NIOHTTP1
 import NIOPosix
 
@@ -88,8 +88,13 @@ package struct HTTPClient: Sendable {
     }
 
     /// Opens a connection on which the caller sends and receives plain bytes.
-    package func connectRaw() async throws(HTTPClientError) -> HTTPCall {
-        let channel = try await connect(readsAlways: false) { channel in
+    ///
+    /// `loop`: that of a connection to which the bytes are forwarded, so that they stay on one
+    /// thread. The call must end before the loop does.
+    package func connectRaw(
+        on loop: (any EventLoop)? = nil
+    ) async throws(HTTPClientError) -> HTTPCall {
+        let channel = try await connect(on: loop, readsAlways: false) { channel in
             try channel.pipeline.syncOperations.addHandler(BytesHandler(ReplyInbox(channel)))
         }
         return try await HTTPCall(raw: channel)
@@ -107,10 +112,11 @@ package struct HTTPClient: Sendable {
 
     /// `prepare`: installs the channel's handlers.
     private func connect(
+        on loop: (any EventLoop)? = nil,
         readsAlways: Bool,
         _ prepare: @escaping @Sendable (any Channel) throws -> Void
     ) async throws(HTTPClientError) -> any Channel {
-        let bootstrap = ClientBootstrap(group: Self.threads)
+        let bootstrap = ClientBootstrap(group: loop ?? Self.threads.next())
             .connectTimeout(.milliseconds(limits.connectMilliseconds))
             .channelOption(.autoRead, value: readsAlways)
             // One read takes all that a socket holds, so that an image is passed on in few parts.

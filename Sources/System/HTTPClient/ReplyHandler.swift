@@ -36,7 +36,7 @@ final class ReplyHandler: ChannelInboundHandler {
 
     func channelReadComplete(context: ChannelHandlerContext) {
         inbox.deliver()
-        if inbox.isAwaited { context.read() }
+        if inbox.hasRoom { context.read() }
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
@@ -63,7 +63,7 @@ final class BytesHandler: ChannelInboundHandler {
     }
 
     func channelReadComplete(context: ChannelHandlerContext) {
-        if inbox.isAwaited { context.read() }
+        if inbox.hasRoom { context.read() }
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {

@@ -53,6 +53,8 @@ struct EngineProxy: Sendable {
         let path = request.path.dropFirst(isVersioned ? 1 : 0)
         let hasUpgrade = request.header("Upgrade") != nil
         if DockerAPI.concernsSwarm(path) { return .collected }
+        // `docker save`: an image is sent faster if its chunks are not parsed and written again.
+        if request.method == "GET", path.first == "images", path.last == "get" { return .raw }
         switch (path.first, path.dropFirst(2).first) {
         // The engine takes over these connections also without an upgrade.
         case ("containers", "attach"), ("exec", "start"): return .raw
@@ -86,7 +88,7 @@ struct EngineProxy: Sendable {
             let head = try await call.head()
             return .stream(Self.response(head)) { output in
                 defer { call.close() }
-                while let part = try await call.next() { try await output.write(part) }
+                try await output.write { try await call.forward(to: $0) }
             }
         } catch {
             return .whole(.failure(503, "the container engine: \(error)"))
@@ -129,7 +131,7 @@ struct EngineProxy: Sendable {
             ["\(request.isHead ? "HEAD" : request.method) \(target) HTTP/1.1"]
             + (request.header("Host") == nil ? ["Host: waggle"] : [])
             + request.headers.map { "\($0.name): \($0.value)" } + ["Connection: close", "", ""]
-        let call = try await http.connectRaw()
+        let call = try await http.connectRaw(on: input.loop)
         try await call.write(Array(lines.joined(separator: "\r\n").utf8))
         return .raw { output in
             defer { call.close() }
@@ -138,7 +140,7 @@ struct EngineProxy: Sendable {
                     while let part = try await input.next() { try await call.write(part) }
                     try await call.finish()
                 }
-                while let part = try await call.next() { try await output.write(part) }
+                try await output.write { try await call.forward(to: $0) }
                 group.cancelAll()
             }
         }
