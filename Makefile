@@ -155,3 +155,6 @@ lint: ## check the format and the scripts without changing anything
 	swift format lint --strict --configuration $(CONFIGURATION) -r Sources Tests
 	shellcheck --external-sources --source-path=SCRIPTDIR .ci/tools fixtures/differential/observe \
 		$$(find Tests/Scripts -type f \( -name '*.sh' -o ! -name '*.*' \))
+	@.ci/tools lint
+	.build-tools/bin/ruff check --quiet --no-cache --config .ci/ruff.toml
+	.build-tools/bin/ruff format --check --quiet --no-cache --config .ci/ruff.toml
