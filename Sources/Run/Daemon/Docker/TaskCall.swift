@@ -147,7 +147,7 @@ struct TaskCall: Sendable {
         in container: String,
         _ http: HTTPClient
     ) async throws -> String {
-        let refusal = NodeFault(.failed, "a manager may not ask this of a node")
+        let refusal = NodeFault(.failed, "this request is not allowed for a task on another node")
         guard let version = DockerVersion(head.version), !head.query.contains(" "),
             head.query.first ?? "?" == "?"
         else { throw refusal }
