@@ -9,7 +9,6 @@ import Logging
 import NameServer
 import Names
 import NodeStore
-import ServiceLifecycle
 import UnixSignals
 
 /// Runs the daemon: loads the configuration, starts all services, prints `ready`, and stops them
@@ -91,29 +90,13 @@ package struct Daemon: Sendable {
             // Exit with success: after a failure the service manager would restart the daemon.
             Host.exit()
         }
-        let end = EndService(ends: ends, ending: ending)
-        let services = ServiceGroup(
-            configuration: .init(
-                services: [
-                    .init(service: ControlService(loop: loop)),
-                    .init(
-                        service: HandmadeBalance(
-                            overlay,
-                            loop: loop,
-                            stateDirectory: configuration.stateDirectory,
-                            logger: logger
-                        )
-                    ),
-                    .init(service: reload),
-                    .init(service: APIService(server: api)),
-                    .init(
-                        service: end,
-                        successTerminationBehavior: .gracefullyShutdownGroup
-                    ),
-                ],
-                logger: logger
-            )
+        let balance = HandmadeBalance(
+            overlay,
+            loop: loop,
+            stateDirectory: configuration.stateDirectory,
+            logger: logger
         )
+        let services = DaemonServices(api: api, reload: reload, balance: balance, ends: ends)
         let problems = try await loop.perform { state in Reports.problems(state) }
         for problem in problems { logger.warning("\(problem)") }
         StandardStream.output.write(
@@ -123,14 +106,14 @@ package struct Daemon: Sendable {
         ServiceNotification.send(.ready)
         // Beside the requests, since it reads the mounts of every container.
         if Host.isRoot { Task { await onThread { sockets.renewMounts(logger) } } }
-        try await services.run()
+        let signal = await services.run(ending)
         ServiceNotification.send(.stopping)
         ending.enter(.swarm)
         await swarm.end()
         // SIGTERM means a restart, so the node announces its return to the cluster. After SIGINT
         // it leaves.
         ending.enter(.farewell)
-        await gossip.end(isLeaving: end.isFarewell)
+        await gossip.end(isLeaving: signal == .sigint)
         ending.enter(.closing)
         loop.stop()
         ending.finish()

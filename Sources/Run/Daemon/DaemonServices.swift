@@ -3,57 +3,38 @@ import HTTPAPI
 import LinuxSystem
 import Logging
 import NameServer
-import ServiceLifecycle
-import Synchronization
 import UnixSignals
 
-/// Keeps the service group running for the control thread, which `Daemon.run` stops last.
-struct ControlService: Service {
-    let loop: ControlLoop
-
-    func run() async throws {
-        try? await gracefulShutdown()
-    }
-}
-
-struct APIService: Service {
-    let server: APIServer
-
-    func run() async throws {
-        await withGracefulShutdownHandler {
-            await server.run()
-        } onGracefulShutdown: {
-            server.stop()
-        }
-    }
-}
-
-/// Ends on SIGTERM or SIGINT, which also stops the service group.
-final class EndService: Service {
+/// The tasks that run from the daemon's start until SIGTERM or SIGINT.
+struct DaemonServices {
+    let api: APIServer
+    let reload: ReloadService
+    let balance: HandmadeBalance
     let ends: UnixSignalsSequence
-    private let ending: Ending
-    private let farewell = Atomic(false)
 
-    init(ends: UnixSignalsSequence, ending: Ending) {
-        self.ends = ends
-        self.ending = ending
-    }
-
-    /// Whether the signal was SIGINT.
-    var isFarewell: Bool { farewell.load(ordering: .relaxed) }
-
-    func run() async throws {
-        for await signal in ends.cancelOnGracefulShutdown() {
-            farewell.store(signal == .sigint, ordering: .relaxed)
+    /// Runs until a signal arrives, starts the time limit of the shutdown, and stops the tasks.
+    ///
+    /// Returns the signal; nil if the calling task was cancelled.
+    func run(_ ending: Ending) async -> UnixSignal? {
+        await withDiscardingTaskGroup { group in
+            group.addTask { await balance.run() }
+            group.addTask { await reload.run() }
+            async let served: Void = api.run()
+            var signals = ends.makeAsyncIterator()
+            let signal = await signals.next()
             // If the watchdog fails to start, the daemon still stops, but without a time limit.
             try? ending.begin()
-            return
+            // The API stops first, so that the other tasks still see its last changes.
+            api.stop()
+            await served
+            group.cancelAll()
+            return signal
         }
     }
 }
 
 /// Reloads the configuration on SIGHUP.
-struct ReloadService: Service {
+struct ReloadService {
     let hangups: UnixSignalsSequence
     let loop: ControlLoop
     let gossip: GossipControl
@@ -61,8 +42,8 @@ struct ReloadService: Service {
     let reread: @Sendable () throws -> Configuration
     let logger: Logger
 
-    func run() async throws {
-        for await _ in hangups.cancelOnGracefulShutdown() {
+    func run() async {
+        for await _ in hangups {
             ServiceNotification.send(.reloading)
             await reload()
             ServiceNotification.send(.ready)

@@ -55,9 +55,7 @@ enum Rooms {
         "Core": [],
         "Wire": [],
         "System": ["Glibc", "Synchronization"],
-        "Shell": [
-            "FoundationEssentials", "Glibc", "Logging", "ServiceLifecycle", "Synchronization",
-        ],
+        "Shell": ["FoundationEssentials", "Glibc", "Logging", "Synchronization"],
     ]
 
     /// Additional modules for single targets.

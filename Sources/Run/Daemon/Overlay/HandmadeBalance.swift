@@ -6,7 +6,6 @@ import Logging
 import Names
 import Node
 import Overlay
-import ServiceLifecycle
 
 /// Leads virtual addresses that were added by hand to their backends, while `overlay.balance` is
 /// true.
@@ -14,7 +13,7 @@ import ServiceLifecycle
 /// Each sandbox's namespace gets a packet filter beside that of a swarm. It stays while the daemon
 /// is down, and with it the connections. A file in the state directory has the namespaces' paths,
 /// so that the next daemon finds the filters.
-struct HandmadeBalance: Service {
+struct HandmadeBalance {
     private static let fileBytesMax = 1 << 26
 
     let settings: Watched<Configuration.Overlay>
@@ -39,7 +38,7 @@ struct HandmadeBalance: Service {
         let board = Watched(HandmadeServices())
         await withDiscardingTaskGroup { group in
             var isRunning = false
-            for await setting in settings.values().cancelOnGracefulShutdown() {
+            for await setting in settings.values() {
                 // Only a daemon that ends refuses this.
                 try? await loop.perform { $0.follow(handmade: setting.balances ? board : nil) }
                 if !setting.balances { board.publish(HandmadeServices()) }
