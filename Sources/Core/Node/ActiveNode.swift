@@ -53,6 +53,7 @@ package struct ActiveNode: ~Copyable {
 
     private static let lookMilliseconds: UInt64 = 1_000
 
+    private let layout = PassedByAddress()
     /// Nil for a node that only removes its containers.
     private let member: Member?
     private var session: NodeSession

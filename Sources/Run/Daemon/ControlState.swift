@@ -49,6 +49,7 @@ struct ControlState: ~Copyable {
     /// Of the watch on the machine's resolv.conf.
     static let upstreamsToken = ContainerWatch.otherTokens
 
+    private let layout = PassedByAddress()
     let logger: Logger
     let startedAt: Moment
     var configuration: Configuration

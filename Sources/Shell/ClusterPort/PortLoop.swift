@@ -10,6 +10,7 @@ struct PortLoop: ~Copyable {
     /// Connections accepted in one turn; a handshake takes longer than anything else here.
     private static let acceptedPerTurnMax = 16
 
+    private let layout = PassedByAddress()
     let sockets: PortSockets
     var context: PortContext
     let limits: PortLimits

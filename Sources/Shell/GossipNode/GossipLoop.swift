@@ -64,6 +64,7 @@ struct GossipLoop: ~Copyable {
     /// Datagrams up to this length are sent in batches, longer ones one by one.
     private static let batchedBytesMax = 2048
 
+    private let layout = PassedByAddress()
     let inbox: NodeInbox
     let counters: GossipCounters
     let sockets: NodeSockets

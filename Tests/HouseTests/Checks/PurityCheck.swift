@@ -23,6 +23,9 @@ enum PurityCheck {
         "immediate",
     ]
 
+    /// The file whose existential never holds a value.
+    private static let layoutMarker = "Sources/Core/Base/PassedByAddress.swift"
+
     static func violations(in sources: [String: String]) -> [Violation] {
         SourceFile.swift(in: sources)
             .filter { $0.room == "Core" || $0.room == "Wire" }
@@ -44,7 +47,7 @@ enum PurityCheck {
         if word.hasPrefix("Unsafe") || word.hasPrefix("ManagedBuffer") {
             return "a pure room may not hold \(word)"
         }
-        if word == "any", !isMember, isExistential(file, index) {
+        if word == "any", !isMember, isExistential(file, index), file.path != layoutMarker {
             return "a pure room names its types: no any"
         }
         if word == "actor", !isMember, next.first?.isLetter == true {

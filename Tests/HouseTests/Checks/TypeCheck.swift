@@ -78,6 +78,8 @@ enum TypeCheck {
                 }
             case "let", "var":
                 guard let outer, isStored(file, index) else { continue }
+                // This marker is for the compiler, and holds no state.
+                if file.text(index + 3) == "PassedByAddress" { continue }
                 sizes[outer.name, default: Size()].fields += 1
             default:
                 guard let name = typeName(file, index) else { continue }

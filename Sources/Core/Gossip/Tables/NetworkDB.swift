@@ -16,6 +16,7 @@ package import Base
 ///
 /// Does no I/O: the driver executes the outputs in order. One entry needs about 400 bytes.
 package struct NetworkDB: ~Copyable, Engine {
+    private let layout = PassedByAddress()
     package let rules: Rules
     package let own: NodeName
     let codec: TableCodec

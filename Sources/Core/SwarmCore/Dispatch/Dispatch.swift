@@ -11,6 +11,7 @@ package import Raft
 /// A node knows what the state said when changes were last sent, so the engine remembers that state
 /// and nothing for each node. Everything that a node sends may be repeated.
 package struct Dispatch: ~Copyable, Engine {
+    private let layout = PassedByAddress()
     var state = ClusterState()
     private(set) var isLeading = false
     var leader = KnownLeader()

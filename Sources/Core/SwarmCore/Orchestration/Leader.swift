@@ -48,6 +48,7 @@ package struct Leader: ~Copyable, Engine {
         case postponed
     }
 
+    private let layout = PassedByAddress()
     private var state: ClusterState
     private var orchestrator: Orchestrator
     private var scheduler: Scheduler

@@ -35,6 +35,7 @@ struct GossipWorld: ~Copyable {
         let bytes: Int
     }
 
+    private let layout = PassedByAddress()
     let episode: Episode
     let preset: Preset
     let rules: MembershipRules

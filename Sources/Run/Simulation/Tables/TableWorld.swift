@@ -34,6 +34,7 @@ struct TableWorld: ~Copyable {
         var isStream = false
     }
 
+    private let layout = PassedByAddress()
     let episode: TableEpisode
     let preset: TablePreset
     let chance: Chance
