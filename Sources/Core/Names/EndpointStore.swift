@@ -1,3 +1,5 @@
+import Base
+
 /// Endpoints by place; an endpoint keeps its place until it is removed.
 ///
 /// Tables refer to the endpoints of a record by their places.

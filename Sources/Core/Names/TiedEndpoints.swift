@@ -1,3 +1,5 @@
+import Base
+
 /// Places of endpoints that are removed together with a sandbox or process.
 struct TiedEndpoints: Sendable {
     private var bySandbox: [String: Set<UInt32>] = [:]

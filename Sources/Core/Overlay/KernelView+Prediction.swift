@@ -1,3 +1,5 @@
+import Base
+
 extension KernelView {
     /// Makes the change that the kernel shows after the operation.
     ///

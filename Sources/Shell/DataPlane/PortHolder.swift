@@ -1,3 +1,4 @@
+import Base
 import FoundationEssentials
 import LinuxSystem
 import Overlay

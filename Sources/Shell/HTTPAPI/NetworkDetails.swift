@@ -1,3 +1,4 @@
+import Base
 package import JSONWire
 
 /// The document of `GET networks/NAME`: what this node knows of a network.

@@ -1,3 +1,4 @@
+import Base
 import Overlay
 
 /// Names the causes behind the examinations of a swarm's nodes.

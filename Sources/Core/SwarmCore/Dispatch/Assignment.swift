@@ -1,3 +1,5 @@
+import Base
+
 /// The tasks of one node, the networks that they are attached to, and the ports that every node
 /// answers.
 ///

@@ -1,3 +1,5 @@
+import Base
+
 /// A container outside of services that its node wants on an attachable network.
 package struct AttachmentRequest: Hashable, Sendable {
     /// A new random id, which stays while the container uses the network.

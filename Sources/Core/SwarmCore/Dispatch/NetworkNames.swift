@@ -1,3 +1,5 @@
+import Base
+
 /// The names of one service on one network.
 package struct ServiceNames: Hashable, Sendable {
     package var id: ServiceID

@@ -1,3 +1,5 @@
+import Base
+
 /// What all nodes know of one of them.
 package struct NodePeer: Hashable, Sendable {
     /// Its data path address.

@@ -1,3 +1,5 @@
+import Base
+
 /// The secrets and configs that tasks need for their containers.
 ///
 /// A container has files of its own from its creation on, so a task that has started needs none.

@@ -1,3 +1,5 @@
+import Base
+
 /// Places tasks on nodes with the scheduler of a swarm.
 ///
 /// It remembers what it has placed, so later services get the resources that are left. It is a

@@ -1,3 +1,5 @@
+import Base
+
 /// Finds the tasks that must leave a node whose resources are below the reservations on it.
 ///
 /// The scheduler never overloads a node; this happens when a machine has become smaller. The

@@ -1,3 +1,5 @@
+import Base
+
 /// The place of one task of a service at a time: a numbered slot, or a node for global services.
 ///
 /// It has the tasks of that place: ended ones, one that is stopping, a successor. Tasks that are

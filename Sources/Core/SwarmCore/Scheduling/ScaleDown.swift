@@ -1,3 +1,5 @@
+import Base
+
 /// Chooses the tasks to remove when a service has too many, in the reverse order of placement.
 ///
 /// Each step takes a task from the branch with the most tasks, and in it from the node with the

@@ -1,3 +1,4 @@
+import Base
 import DequeModule
 
 /// Schedulers are equal if they represent the same state, whatever their internal indexes.

@@ -1,3 +1,4 @@
+import Base
 import DequeModule
 
 /// Explains why a task has no node: how many nodes each filter rejected, and which node needs the

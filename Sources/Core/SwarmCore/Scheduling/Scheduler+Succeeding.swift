@@ -1,3 +1,5 @@
+import Base
+
 /// Start-first updates of services whose tasks exclude each other on a node.
 ///
 /// The new task goes to the node of the one that it replaces. That one does not count for the

@@ -1,3 +1,5 @@
+import Base
+
 /// What the templates of a task may learn: `.Service`, `.Node` and `.Task`.
 package struct TemplateContext: Sendable {
     let value: TemplateValue

@@ -1,3 +1,4 @@
+import Base
 import DockerWire
 import JSONWire
 import Manager

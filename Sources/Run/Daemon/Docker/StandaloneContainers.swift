@@ -1,4 +1,5 @@
 import Agent
+import Base
 import DataPlane
 import DockerWire
 import JSONWire

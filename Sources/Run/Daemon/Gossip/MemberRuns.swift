@@ -1,3 +1,4 @@
+import Base
 package import HTTPAPI
 
 /// Reduces the member list, which has one row per run, to one row per node.

@@ -1,3 +1,4 @@
+import Base
 import FoundationEssentials
 
 /// The devices that tasks may have on this node.

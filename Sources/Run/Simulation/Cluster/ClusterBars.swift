@@ -1,3 +1,4 @@
+import Base
 import SwarmCore
 
 /// When each container ran on which node, for a picture of the run.

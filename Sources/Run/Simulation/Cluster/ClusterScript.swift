@@ -1,3 +1,5 @@
+import Base
+
 /// Events in a file: one per line, with its time.
 ///
 /// `#` starts a comment.

@@ -1,3 +1,4 @@
+import Base
 import SwarmCore
 
 /// Summaries of the nodes and services at the end.

@@ -1,3 +1,4 @@
+import Base
 import Gossip
 
 /// Datagrams: their contents, their fate, and the broadcasts in them.

@@ -1,3 +1,4 @@
+import Base
 import Gossip
 
 /// Faults of a compact cluster, and its observation.

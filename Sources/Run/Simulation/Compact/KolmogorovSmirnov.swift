@@ -1,3 +1,5 @@
+import Base
+
 /// A two-sample test at 1 %: whether two sets of measurements may come from one distribution.
 ///
 /// The distance is the largest difference between their cumulative distributions. Two sets from

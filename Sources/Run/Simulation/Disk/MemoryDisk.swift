@@ -1,3 +1,4 @@
+import Base
 package import Journal
 package import LinuxSystem
 

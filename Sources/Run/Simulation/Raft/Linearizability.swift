@@ -1,3 +1,5 @@
+import Base
+
 /// Checks whether the operations that clients saw on one register are linearizable.
 ///
 /// Each operation must take effect at one instant between its call and its return. One without an

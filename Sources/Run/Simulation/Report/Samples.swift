@@ -1,3 +1,5 @@
+import Base
+
 /// Measured values, for medians and tails.
 package struct Samples: Hashable, Sendable {
     private var values: [UInt64] = []

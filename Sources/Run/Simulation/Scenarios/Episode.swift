@@ -1,3 +1,5 @@
+import Base
+
 /// One run of a cluster: its start, its faults and what is measured.
 package struct Episode: Sendable {
     package enum Beginning: Hashable, Sendable {

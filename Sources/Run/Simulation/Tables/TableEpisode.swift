@@ -1,3 +1,5 @@
+import Base
+
 /// An action on tables, or on the cluster below them.
 package enum TableStep: Hashable, Sendable {
     case fault(Fault)

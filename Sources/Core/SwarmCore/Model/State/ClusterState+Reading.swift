@@ -1,3 +1,5 @@
+import Base
+
 /// Queries.
 ///
 /// Lists are in the order of ids, or of slots for a service's tasks. `find` returns the shared

@@ -1,3 +1,5 @@
+import Base
+
 /// Restores a state from its objects; indexes and IPAM state follow from them.
 ///
 /// Objects come in the order of their dependencies: cluster, networks, secrets and configs,
