@@ -42,10 +42,13 @@ struct EncryptionPlanTests {
             var view = KernelView()
             for operation in all.prefix(count) { view.apply(operation) }
             let rest = operations(view, tables)
+            var tunnels = 0
             for operation in all.prefix(count) + rest {
                 guard case .addTunnel(_, _, let end, _) = operation.action else { continue }
+                tunnels += 1
                 #expect(operation.place == .network(.wireGuard) && end.payload == 1390)
             }
+            #expect(tunnels > 0)
             for operation in rest { view.apply(operation) }
             #expect(operations(view, tables) == [])
         }
