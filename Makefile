@@ -4,9 +4,15 @@
 SHELL := /bin/bash
 CONFIGURATION := .ci/swift-format.json
 RELEASE := .build/release/waggle
+TESTS := .build-tests/debug/wagglePackageTests.xctest --testing-library swift-testing
 
-# The seconds each fuzz target runs, and the tests a sanitizer run is limited to (all by default).
+# The seconds each fuzz target runs.
 SECONDS_PER_TARGET ?= 60
+
+# The one suite that `make test` builds and runs, such as Overlay for Tests/OverlayTests; all quick ones by default.
+SUITE :=
+
+# A regular expression for the names of the tests to run in a suite, under a sanitizer or in `make steady`.
 FILTER ?= .
 
 # How often `make steady` runs a test.
@@ -49,19 +55,18 @@ WITHOUT_VERIFIER := -Xswiftc -Xfrontend -Xswiftc -disable-llvm-verify
 ##@ Build and run
 
 build: dependencies ## build the release executable
-	swift build -c release --product waggle
+	@.ci/executable release
 
-deb: ## build a Debian package, .build-deb/waggle_VERSION_ARCHITECTURE.deb
+deb: build ## build a Debian package, .build-deb/waggle_VERSION_ARCHITECTURE.deb
 	@.ci/install deb
-	swift build -c release --static-swift-stdlib --product waggle --scratch-path .build-deb
-	@.ci/deb/build .build-deb
+	@.ci/deb/build .build .build-deb
 
-run: build ## start a daemon, show names resolving, and keep running
-	@WAGGLE_BIN="$(CURDIR)/$(RELEASE)" fixtures/demo/run
+run: dependencies ## start a daemon, show names resolving, and keep running
+	@waggle=$$(.ci/executable quick) && WAGGLE_BIN=$$waggle exec fixtures/demo/run
 
-demo: build ## show the docker command driving a swarm with real containers; as root
+demo: dependencies ## show the docker command driving a swarm with real containers; as root
 	@.ci/install peers
-	@WAGGLE_BIN="$(CURDIR)/$(RELEASE)" fixtures/demo/swarm
+	@waggle=$$(.ci/executable quick) && WAGGLE_BIN=$$waggle exec fixtures/demo/swarm
 
 dependencies: ## install the Debian packages that building needs (apt, as root)
 	@.ci/install
@@ -70,15 +75,15 @@ dependencies: ## install the Debian packages that building needs (apt, as root)
 install: dependencies
 
 clean: ## remove everything that was built
-	rm -rf .build .build-asan .build-tsan .build-fuzz .build-deb .build-upgrade .build-tools .build-machine
+	rm -rf .build .build-*
 
 help: ## list these targets
 	@sed -nE 's/^##@ (.*)/\n\1/p; s/^([a-z-]+):.*## /  \1\t/p' $(MAKEFILE_LIST) | expand -t 18
 
 ##@ Test
 
-test: dependencies ## build and run the tests of every change
-	@.ci/tests test
+test: dependencies ## build and run the tests of every change; SUITE=Overlay builds and runs one suite
+	@.ci/tests $(if $(SUITE),suite '$(SUITE)' '$(FILTER)',test)
 
 test-peers: ## tests with real processes, and with serf, memberlist, dockerd, podman and other resolvers
 	@.ci/install peers
@@ -126,13 +131,15 @@ bench: build ## measure Waggle beside the programs it replaces
 	@WAGGLE_BIN="$(CURDIR)/$(RELEASE)" .ci/bench
 
 soak: build ## send a daemon as many queries as QUESTIONS; report the replies and its memory
-	WAGGLE_WITH=release WAGGLE_BIN="$(CURDIR)/$(RELEASE)" WAGGLE_SOAK_QUESTIONS=$(QUESTIONS) nice -n 19 \
-		swift test --disable-xctest --filter '^ReleaseTests\.SoakTests'
+	WAGGLE_WITH=release WAGGLE_SUITE=Release .ci/build tests --build-tests
+	WAGGLE_BIN="$(CURDIR)/$(RELEASE)" WAGGLE_SOAK_QUESTIONS=$(QUESTIONS) nice -n 19 \
+		$(TESTS) --filter '^ReleaseTests\.SoakTests'
 
 cluster-soak: build ## kill three managers in processes of their own CYCLES times while clients write; report what was lost
-	WAGGLE_WITH=peers swift build -c release --product KeyValueService
-	WAGGLE_WITH=peers WAGGLE_KEY_VALUE_BIN="$(CURDIR)/.build/release/KeyValueService" WAGGLE_CLUSTER_CYCLES=$(CYCLES) nice -n 10 \
-		swift test --disable-xctest --filter '^ClusterTests\.KillTests'
+	WAGGLE_WITH=peers .ci/build release --product KeyValueService
+	WAGGLE_WITH=peers WAGGLE_SUITE=Cluster .ci/build tests --product wagglePackageTests
+	WAGGLE_KEY_VALUE_BIN="$(CURDIR)/.build/release/KeyValueService" WAGGLE_CLUSTER_CYCLES=$(CYCLES) nice -n 10 \
+		$(TESTS) --filter '^ClusterTests\.KillTests'
 
 managers-soak: build ## kill whole daemons that manage a swarm KILLS times while users change it; as root
 	@nice -n 10 fixtures/docker/soak.py "$(CURDIR)/$(RELEASE)" $(KILLS)
@@ -153,7 +160,7 @@ format: ## rewrite the sources in the house format
 
 lint: ## check the format and the scripts without changing anything
 	swift format lint --strict --configuration $(CONFIGURATION) -r Sources Tests
-	shellcheck --external-sources --source-path=SCRIPTDIR .ci/tools fixtures/differential/observe \
+	shellcheck --external-sources --source-path=SCRIPTDIR .ci/build .ci/executable .ci/tools fixtures/differential/observe \
 		$$(find Tests/Scripts -type f \( -name '*.sh' -o ! -name '*.*' \))
 	@.ci/tools lint
 	.build-tools/bin/ruff check --quiet --no-cache --config .ci/ruff.toml

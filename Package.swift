@@ -27,7 +27,7 @@ let extras = Set(
 )
 
 /// Where their tests compute for minutes, optimised in debug builds too, with every assertion. Only for
-/// `.ci/tests`: a package with such flags cannot be another one's dependency.
+/// `.ci/build tests`: a package with such flags cannot be another one's dependency.
 let computing: [SwiftSetting] =
     extras.contains("optimised") ? [.unsafeFlags(["-O", "-assert-config", "Debug"])] : []
 
@@ -486,4 +486,9 @@ if extras.contains("fuzz") {
         fuzz("TokenFuzz", ["SwarmCore"]),
         fuzz("ZoneFuzz", ["Base", "DNSWire", "LDNS"]),
     ]
+}
+
+// All suites are linked into one program, so `make test SUITE=NAME` has to leave the others out.
+if let suite = Context.environment["WAGGLE_SUITE"], !suite.isEmpty {
+    package.targets.removeAll { $0.isTest && $0.name != "\(suite)Tests" }
 }

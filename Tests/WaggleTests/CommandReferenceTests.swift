@@ -7,8 +7,7 @@ import waggle
 struct CommandReferenceTests {
     private static let introduction = """
         # Commands
-        This is the output of `--help`. After a change, `WAGGLE_WRITE_FIXTURES=1 swift test --filter CommandReferenceTests`
-        writes it again.
+        This is the output of `--help`.
 
         A command exits with 0 on success, 1 if it fails, 2 for wrong usage or configuration, 3 if the daemon cannot be
         reached, and 4 if there is no such object.
@@ -37,6 +36,6 @@ struct CommandReferenceTests {
             try text.write(to: file, atomically: true, encoding: .utf8)
         }
         let isCurrent = try String(contentsOf: file, encoding: .utf8) == text
-        #expect(isCurrent, "the page says how to write it again")
+        #expect(isCurrent, "WAGGLE_WRITE_FIXTURES=1 make test SUITE=Waggle writes it again")
     }
 }

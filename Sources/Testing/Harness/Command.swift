@@ -1,7 +1,10 @@
 package import Foundation
 import Glibc
 import Synchronization
+
+#if canImport(Testing)
 import Testing
+#endif
 
 /// The result of a program that has ended.
 package struct Outcome: Sendable, CustomStringConvertible {

@@ -1,3 +1,5 @@
+// Benchmarks use this module too, and the static Swift runtime has no Testing.
+#if canImport(Testing)
 import Foundation
 import Glibc
 import Synchronization
@@ -193,3 +195,4 @@ package struct Container: Sendable {
         _ = try? await Harness.run(runtime.words(folder) + ["delete", "--force", id])
     }
 }
+#endif

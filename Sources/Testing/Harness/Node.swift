@@ -2,7 +2,10 @@ import Foundation
 import Glibc
 import HTTPAPI
 import Synchronization
+
+#if canImport(Testing)
 import Testing
+#endif
 
 /// One `waggle daemon` with a state directory and a socket of its own.
 ///

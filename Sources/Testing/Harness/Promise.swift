@@ -1,3 +1,5 @@
+// Benchmarks use this module too, and the static Swift runtime has no Testing.
+#if canImport(Testing)
 package import Testing
 
 /// Records that the product broke a promise: it lost data that it had acknowledged, or it
@@ -23,3 +25,12 @@ package func promise(
 package func figure(_ text: String, at location: SourceLocation = #_sourceLocation) {
     print("figure: \(location.fileName): \(text)")
 }
+#else
+/// Ends a benchmark whose program has crashed or lost data.
+package func breakPromise(_ what: String) { fatalError("broken promise: \(what)") }
+
+/// Ends a benchmark unless the product has kept its promise.
+package func promise(_ holds: Bool, _ what: @autoclosure () -> String) {
+    if !holds { breakPromise(what()) }
+}
+#endif

@@ -1,3 +1,5 @@
+// Benchmarks use this module too, and the static Swift runtime has no Testing.
+#if canImport(Testing)
 import Foundation
 import LinuxSystem
 package import Testing
@@ -45,3 +47,4 @@ package enum Requirement {
         return .enabled(if: missing.isEmpty, "not installed: \(missing.joined(separator: ", "))")
     }
 }
+#endif

@@ -1,3 +1,5 @@
+// Benchmarks use this module too, and the static Swift runtime has no Testing.
+#if canImport(Testing)
 import Foundation
 import Testing
 
@@ -180,3 +182,4 @@ package struct Resolver: Sendable, CustomTestStringConvertible {
         text.hasSuffix(".") ? String(text.dropLast()) : text
     }
 }
+#endif

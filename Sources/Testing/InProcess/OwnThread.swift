@@ -1,3 +1,5 @@
+// Benchmarks use this module too, and the static Swift runtime has no Testing.
+#if canImport(Testing)
 package import Testing
 
 /// Runs a test on a thread of its own, and only a few such tests at once.
@@ -33,3 +35,4 @@ extension Trait where Self == OwnThread {
     /// For tests that call blocking functions or wait for other threads.
     package static var ownThread: Self { OwnThread() }
 }
+#endif
