@@ -31,12 +31,15 @@ let extras = Set(
 let computing: [SwiftSetting] =
     extras.contains("optimised") ? [.unsafeFlags(["-O", "-assert-config", "Debug"])] : []
 
+/// The modules of Core and Wire that no simulator runs; their tests are quick without optimisation.
+let unsimulated: Set = ["DNSWire", "DockerWire", "JSONWire", "Names", "Overlay"]
+
 func core(_ name: String, _ uses: [Target.Dependency] = []) -> Target {
     .target(
         name: name,
         dependencies: uses,
         path: "Sources/Core/\(name)",
-        swiftSettings: house + computing
+        swiftSettings: house + (unsimulated.contains(name) ? [] : computing)
     )
 }
 
@@ -45,7 +48,7 @@ func wire(_ name: String, _ uses: [Target.Dependency]) -> Target {
         name: name,
         dependencies: uses,
         path: "Sources/Wire/\(name)",
-        swiftSettings: views + computing
+        swiftSettings: views + (unsimulated.contains(name) ? [] : computing)
     )
 }
 
