@@ -54,6 +54,27 @@ struct AgentTests {
         }
     }
 
+    @Test("an exit whose event is lost is found in the list of containers")
+    func lostEvent() async throws {
+        var rules = Work.Rules()
+        rules.surveyMilliseconds = 50
+        try await withEngine { engine in
+            let managers = FakeManagers()
+            try await managers.run(engine: engine.socketPath, rules: rules) { _ in
+                let (task, other) = (SwarmTask.web(1), SwarmTask.web(2))
+                managers.add([task, other])
+                for id in [task.id, other.id] { try await managers.wait(id, .running) }
+                engine.with { state in
+                    state.dropEvents()
+                    state.end("web.1.task1", code: 137)
+                }
+                try await managers.wait(task.id, .failed)
+                #expect(managers.status(task.id)?.error == "task: non-zero exit (137)")
+                #expect(managers.status(other.id)?.state == .running)
+            }
+        }
+    }
+
     @Test(
         "an image is pulled by its name and tag, with the service's credentials",
         arguments: [

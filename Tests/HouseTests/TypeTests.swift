@@ -12,7 +12,7 @@ struct TypeTests {
         "a list of settings, each read by itself": [
             "Configuration",
             "CompactRules", "GossipSettings", "MembershipRules", "RaftNodeSettings", "RaftRules",
-            "Serf.Rules", "NetworkDB.Rules",
+            "Serf.Rules", "NetworkDB.Rules", "Work.Rules",
         ],
         "the fields of a message, object or command that others define": [
             "CommandRecord", "ContainerSpec", "DecodedMessage", "EndpointCommand.Add",

@@ -300,7 +300,7 @@ package struct ActiveNode: ~Copyable {
                 task?.status = status
             }
             outputs.append(.work(.begin(id, step, task)))
-        case .list, .cancel, .standalone: outputs.append(.work(output))
+        case .list, .survey, .cancel, .standalone: outputs.append(.work(output))
         }
     }
 }

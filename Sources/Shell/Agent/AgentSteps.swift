@@ -43,6 +43,10 @@ final class AgentSteps: Sendable {
             case .list(let number):
                 defer { state.list = Task { await list(number, engine) } }
                 return state.list
+            case .survey:
+                // The previous list has arrived, and a survey that still runs is outdated.
+                defer { state.list = Task { await survey(engine) } }
+                return state.list
             case .begin(let id, let step, let task):
                 state.steps[id] = Task { await run(id, step, task, engine) }
                 return nil
@@ -79,6 +83,11 @@ final class AgentSteps: Sendable {
             if !state.isFinished { state.health.follow(end, engine) }
         }
         post(.ended(id, end))
+    }
+
+    private func survey(_ engine: EngineClient) async {
+        // `Work` asks again, and the end of the events tells when the engine is away.
+        if let survey = try? await engine.survey(of: node.id) { post(.surveyed(survey)) }
     }
 
     private func list(_ number: UInt64, _ engine: EngineClient) async {

@@ -55,21 +55,45 @@ extension EngineClient {
     /// All containers with this node's label, also those that have ended.
     func containers(of node: NodeID) async throws(EngineFault) -> [Work.ListedContainer] {
         let filters: JSONValue = ["label": [.string("\(ContainerLabel.node)=\(node)")]]
-        let query = "?all=1&filters=" + Self.escape(filters.description)
-        let answer = try await get("/containers/json" + query)
+        return try await survey(of: node, "&filters=" + Self.escape(filters.description)).own
+    }
+
+    /// The containers that the query's filter admits; without one, also the standalone containers.
+    func survey(
+        of node: NodeID,
+        _ filter: String = ""
+    ) async throws(EngineFault) -> ContainerSurvey {
+        let answer = try await get("/containers/json?all=1" + filter)
         guard let list = answer.arrayValue else { throw .unreadable("the list of containers") }
-        var found: [Work.ListedContainer] = []
+        let label = JSONValue.string("\(node)")
+        var survey = ContainerSurvey()
         for container in list {
             // A list that leaves one out would end its task.
-            guard let id = container["Id"]?.stringValue, let labels = container["Labels"] else {
-                throw .unreadable("a listed container without Id or Labels")
+            guard let id = container["Id"]?.stringValue else {
+                throw .unreadable("a listed container without Id")
+            }
+            survey.conditions[id] = Self.condition(container)
+            guard let labels = container["Labels"] else {
+                if filter.isEmpty { continue }
+                throw .unreadable("a listed container without Labels")
             }
             let names = container["Names"]?.arrayValue?.compactMap(\.stringValue) ?? []
-            if let listed = Self.listed(id, labels), names.contains(where: listed.isNamed) {
-                found.append(listed)
+            if labels[ContainerLabel.node] == label, let listed = Self.listed(id, labels),
+                names.contains(where: listed.isNamed)
+            {
+                survey.own.append(listed)
             }
         }
-        return found
+        return survey
+    }
+
+    private static func condition(_ listed: JSONValue) -> ContainerSurvey.Condition {
+        // `docker inspect` shows all of these as running.
+        guard ["running", "paused", "restarting"].contains(listed["State"]?.stringValue) else {
+            return .stopped
+        }
+        let isUnhealthy = listed["Status"]?.stringValue?.hasSuffix("(unhealthy)") == true
+        return isUnhealthy ? .unhealthy : .running
     }
 
     /// A container by its labels; nil if these are not a task's.

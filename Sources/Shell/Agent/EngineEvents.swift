@@ -13,7 +13,12 @@ struct EngineEvents {
     init(_ engine: EngineClient, _ node: NodeID) async throws(EngineFault) {
         self.node = .string("\(node)")
         // Standalone containers may have no label.
-        let filters: JSONValue = ["type": ["container"]]
+        var filters: JSONValue = ["type": ["container"]]
+        // Each health check causes three exec events, and dockerd drops events once 1,024 wait.
+        // podman's filter has other names for them.
+        if !engine.isPodman {
+            filters["event"] = ["create", "start", "oom", "die", "destroy", "health_status"]
+        }
         let query = "?filters=" + EngineClient.escape(filters.description)
         lines = JSONLines(try await engine.open("GET", "/events" + query).call)
     }

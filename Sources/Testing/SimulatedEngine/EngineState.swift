@@ -76,6 +76,9 @@ package struct EngineState {
 
     package init() {}
 
+    /// Sends no more events to the open streams, as dockerd does for a slow reader.
+    package mutating func dropEvents() { listeners = [:] }
+
     /// The container with this name, id or beginning of an id.
     package func find(_ name: String) -> Container? { containers[ids[name] ?? name] }
 

@@ -24,6 +24,14 @@ struct ModelEngine {
     var listed: [Work.ListedContainer] {
         containers.sorted { $0.key < $1.key }.map(\.value.listed)
     }
+    var survey: ContainerSurvey {
+        var survey = ContainerSurvey()
+        survey.own = listed
+        for container in containers.values {
+            survey.conditions[container.id] = .init(container.state)
+        }
+        return survey
+    }
     /// Tasks whose own container runs.
     var running: Set<TaskID> {
         Set(containers.values.filter { $0.role == .task && $0.isRunning }.map(\.task))

@@ -101,6 +101,7 @@ extension SwarmWorld {
         case .publish(let orders): daemon.orders = orders
         case .work(.list(let number)):
             post(.work(.listed(number, machine.engine.listed)), to: place)
+        case .work(.survey): post(.work(.surveyed(machine.engine.survey)), to: place)
         case .work(.begin(let id, let step, let task)):
             let (boot, generation) = (machine.boot, daemon.generation)
             let step = SwarmStep(

@@ -31,7 +31,7 @@ private struct Bench: ~Copyable {
             case .begin(let id, let step, _): work.handle(.ended(id, perform(step)), at: .zero)
             case .attach(let all): requests = all.map(\.network)
             case .standalone(_, let new): report = new
-            case .list, .cancel, .report, .drain: break
+            case .list, .survey, .cancel, .report, .drain: break
             }
         }
     }

@@ -61,6 +61,32 @@ struct WorkTests {
         #expect(world.broken == [])
     }
 
+    @Test(
+        "a task whose end has no event is reported within 30 seconds",
+        arguments: [
+            ("exit", "failed started: task: non-zero exit (137)"),
+            ("health", "failed started: unhealthy container"),
+            ("removal", "failed started: No such container: web.1.t1001"),
+        ]
+    )
+    func lostEvent(cause: String, status: String) {
+        var world = WorkWorld(seed: 2, faults: .none)
+        let (task, other) = (SwarmTask.fake(1), SwarmTask.fake(2))
+        world.add(task)
+        world.add(other)
+        world.run(milliseconds: 1_000)
+        world.faults.lostEvents = 100
+        switch cause {
+        case "exit": world.exit(task.id, code: 137)
+        case "health": world.setHealth(task.id, .unhealthy)
+        default: world.destroy(task.displayName)
+        }
+        world.run(milliseconds: 30_000)
+        #expect(world.status(task) == status)
+        #expect(world.status(other) == "running started")
+        #expect(world.announced == [other.id] && world.broken == [])
+    }
+
     @Test("a task that is to be ready waits before its start")
     func ready() {
         var world = WorkWorld(seed: 3, faults: .none)
@@ -220,7 +246,9 @@ struct WorkTests {
 
     @Test("a long step ends at its limit, and the engine is asked before the next attempt")
     func limit() throws {
-        var work = Work()
+        var rules = Work.Rules()
+        rules.surveyMilliseconds = 2 * rules.engineMilliseconds
+        var work = Work(rules)
         let task = SwarmTask.fake(1)
         work.begin(task)
         work.end(.done)
@@ -250,6 +278,9 @@ struct WorkTests {
                 $0.desired == .running && !$0.observed.isTerminal && $0.observed != .running
             }
             #expect(unsettled.isEmpty, "seed \(seed)")
+            let running = world.containers.values.filter { $0.role == .task && $0.isRunning }
+            let shown = world.tasks.values.filter { $0.observed == .running }
+            #expect(Set(shown.map(\.id)) == Set(running.map(\.task)), "seed \(seed)")
             for id in world.tasks.keys.sorted() { world.want(id, .shutdown) }
             world.run(milliseconds: 400_000)
             world.reap()
@@ -308,7 +339,7 @@ extension Work {
             switch output {
             case .begin(let id, let step, _): steps.append(Begun(id: id, step: step))
             case .report(let number, _): handle(.reported(number), at: .zero)
-            case .list, .cancel, .attach, .standalone, .drain: break
+            case .list, .survey, .cancel, .attach, .standalone, .drain: break
             }
         }
         return steps

@@ -15,9 +15,17 @@ struct WorkWorld: ~Copyable {
         var hanging: UInt32 = 0
         /// The report does not arrive.
         var lostReports: UInt32 = 0
+        /// The engine drops an event, and leaves the stream open.
+        var lostEvents: UInt32 = 0
 
         static let none = Faults()
-        static let many = Faults(refused: 10, unanswered: 10, hanging: 2, lostReports: 20)
+        static let many = Faults(
+            refused: 10,
+            unanswered: 10,
+            hanging: 2,
+            lostReports: 20,
+            lostEvents: 10
+        )
     }
 
     struct Container {
@@ -221,6 +229,14 @@ struct WorkWorld: ~Copyable {
             case .list(let number):
                 let listed = containers.keys.sorted().compactMap { containers[$0]?.listed }
                 post(.input(.listed(number, listed)), after: 1)
+            case .survey:
+                var survey = ContainerSurvey()
+                for (_, container) in containers.sorted(by: { $0.key < $1.key }) {
+                    survey.own.append(container.listed)
+                    survey.conditions[container.id] = .init(container.state)
+                }
+                // Events overtake it.
+                post(.input(.surveyed(survey)), after: UInt64(generator.below(2_000)))
             case .begin(let id, let step, let task):
                 check(daemon.open[id.task] == nil, "two steps at once for \(id.task)")
                 daemon.open[id.task] = id
@@ -365,7 +381,7 @@ struct WorkWorld: ~Copyable {
 
     /// Events come in order and are lost while the engine is away.
     private mutating func tell(_ input: Work.Input) {
-        if isEngineUp { post(.input(input), after: 1) }
+        if isEngineUp, !chance(faults.lostEvents) { post(.input(input), after: 1) }
     }
 
     private mutating func post(_ event: Event, after milliseconds: UInt64) {

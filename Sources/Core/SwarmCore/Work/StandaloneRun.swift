@@ -90,6 +90,11 @@ struct StandaloneRun {
         running?.isDoubtful = true
     }
 
+    /// Whether an event about one of its containers may have been lost.
+    func isContradicted(by survey: ContainerSurvey) -> Bool {
+        survey.contradicts(pause) || survey.contradicts(container)
+    }
+
     // MARK: Planning
 
     /// `answers`: the managers' answer to each request, as far as there is one.

@@ -54,6 +54,13 @@ struct StandaloneWork {
         hasNews = true
     }
 
+    /// Inspects the containers that a survey shows differently.
+    mutating func review(_ survey: ContainerSurvey) {
+        for (_, run) in runs where run.isContradicted(by: survey) {
+            doubt(container: run.task.container)
+        }
+    }
+
     /// Gives up the steps on an engine that is away, and forgets what it had said.
     mutating func disconnect() {
         for (id, run) in runs {

@@ -124,6 +124,15 @@ extension TaskRun {
         }
         running?.isDoubtful = true
     }
+
+    /// Forgets the state of containers that a survey shows differently; returns whether it did.
+    mutating func review(_ survey: ContainerSurvey) -> Bool {
+        // The step may have changed them; the next survey finds what remains.
+        guard running == nil else { return false }
+        if survey.contradicts(network) { network = .unseen(id: network.id) }
+        if survey.contradicts(container) { container = .unseen(id: container.id) }
+        return network.isUnseen || container.isUnseen
+    }
 }
 
 extension Work.Step {

@@ -14,6 +14,8 @@ extension Work {
         case disconnected(String)
         /// The answer to the `list` with this number.
         case listed(UInt64, [ListedContainer])
+        /// The answer to `survey`.
+        case surveyed(ContainerSurvey)
         case ended(StepID, StepEnd)
         /// An event: the new state of a container; nil if it was removed.
         case seen(ListedContainer, ContainerSight.State?)
@@ -40,6 +42,8 @@ extension Work {
     package enum Output: Sendable {
         /// List all containers with this node's label, also those that have ended.
         case list(UInt64)
+        /// List all containers with their conditions; a failure needs no answer.
+        case survey
         /// The task is nil once managers have deleted it.
         case begin(StepID, Step, SwarmTask?)
         /// End a step early; its result does not matter.
@@ -57,5 +61,6 @@ extension Work {
     package enum WakeReason: Hashable, Sendable {
         case step
         case report
+        case survey
     }
 }

@@ -20,6 +20,7 @@ import HeapModule
 /// - The container of an ended task stays for its logs until managers delete the task.
 /// - Tasks that wait for the same image share one pull.
 /// - Standalone containers take the same steps when their users start them (`StandaloneWork`).
+/// - Events may be lost, so the containers are compared with a `ContainerSurvey` regularly.
 /// - Reports are sent in batches and repeated until managers have applied them.
 ///
 /// The driver carries out steps and passes on each result. It has no rules of its own, and this
@@ -53,7 +54,7 @@ package struct Work: ~Copyable, Engine {
         case away
         /// With the containers that were created meanwhile.
         case listing(early: [ListedContainer])
-        case here
+        case here(nextSurvey: Moment)
     }
 
     private struct StepCount {
@@ -123,7 +124,8 @@ package struct Work: ~Copyable, Engine {
             problem = reason
             for id in runs.keys.sorted() { explain(id, problem, at: now) }
         case .listed(let number, let containers):
-            if number == lists { compare(containers) }
+            if number == lists { compare(containers, at: now) }
+        case .surveyed(let survey): review(survey)
         case .ended(let id, let end):
             standalone.finish(id, end, at: now, rules)
             finish(id, end, at: now)
@@ -153,14 +155,23 @@ package struct Work: ~Copyable, Engine {
             expire(timer.task, at: now)
             changed.append(timer.task)
         }
+        if case .here(let due) = link, due <= now {
+            link = .here(nextSurvey: now.advanced(milliseconds: rules.surveyMilliseconds))
+            outputs.append(.survey)
+        }
         settle(at: now)
     }
 
     package var nextWake: (moment: Moment, reason: WakeReason)? {
         let step = [timers.min?.moment, standalone.nextWake].compactMap { $0 }.min()
-        guard let report = reports.nextWake else { return step.map { ($0, .step) } }
-        if let step, step <= report { return (step, .step) }
-        return (report, .report)
+        var next = step.map { (moment: $0, reason: WakeReason.step) }
+        if let due = reports.nextWake, due < next?.moment ?? .distantFuture {
+            next = (due, .report)
+        }
+        if case .here(let due) = link, due < next?.moment ?? .distantFuture {
+            next = (due, .survey)
+        }
+        return next
     }
 
     package mutating func next() -> Output? { outputs.popFirst() }
@@ -286,15 +297,27 @@ package struct Work: ~Copyable, Engine {
         runs[id] = run
     }
 
-    private mutating func compare(_ containers: [ListedContainer]) {
+    private mutating func compare(_ containers: [ListedContainer], at now: Moment) {
         guard case .listing(let early) = link else { return }
-        link = .here
+        link = .here(nextSurvey: now.advanced(milliseconds: rules.surveyMilliseconds))
         for id in runs.keys.sorted() {
             runs[id]?.network = .none
             runs[id]?.container = .none
             changed.append(id)
         }
         for container in containers + early { find(container) }
+    }
+
+    /// Inspects the containers about which events were lost.
+    private mutating func review(_ survey: ContainerSurvey) {
+        guard case .here = link else { return }
+        standalone.review(survey)
+        for id in runs.keys.sorted() where runs[id]?.review(survey) == true { changed.append(id) }
+        for container in survey.own {
+            let run = runs[container.task]
+            let known = container.role == .network ? run?.network : run?.container
+            if run?.running == nil, known?.id == nil { find(container) }
+        }
     }
 
     private mutating func find(_ container: ListedContainer) {
