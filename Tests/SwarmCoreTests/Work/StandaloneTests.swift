@@ -10,6 +10,8 @@ private struct Bench: ~Copyable {
     var steps: [String] = []
     var requests: [String] = []
     var report: StandaloneReport?
+    var now = Moment.zero
+    var isDiskFull = false
 
     init() {
         guard let own = TaskID("s1"), let grant = TaskID("g1") else { preconditionFailure() }
@@ -25,13 +27,31 @@ private struct Bench: ~Copyable {
     }
 
     mutating func handle(_ input: Work.Input) {
-        work.handle(input, at: .zero)
+        work.handle(input, at: now)
+        execute()
+    }
+
+    mutating func wait(seconds: UInt64) {
+        let end = now.advanced(milliseconds: seconds * 1_000)
+        while let due = work.nextWake?.moment, due <= end {
+            now = max(now, due)
+            work.wake(at: now)
+            execute()
+        }
+        now = end
+    }
+
+    private mutating func execute() {
         while let output = work.next() {
             switch output {
-            case .begin(let id, let step, _): work.handle(.ended(id, perform(step)), at: .zero)
+            case .begin(let id, let step, _): work.handle(.ended(id, perform(step)), at: now)
             case .attach(let all): requests = all.map(\.network)
             case .standalone(_, let new): report = new
-            case .list, .survey, .cancel, .report, .drain: break
+            case .survey:
+                var survey = ContainerSurvey()
+                survey.conditions = containers.mapValues { .init($0.state) }
+                work.handle(.surveyed(survey), at: now)
+            case .list, .cancel, .report, .drain: break
             }
         }
     }
@@ -40,6 +60,7 @@ private struct Bench: ~Copyable {
         switch step {
         case .look(let pause, let user):
             return .saw(network: containers[pause], container: containers[user ?? ""])
+        case .serve where isDiskFull: return .failed(Work.Failure(.unknown, "no space left"))
         case .start(let id):
             containers[id] = ContainerSight(id: id, state: .running(pid: 7, .unchecked))
         case .stop(let id, _): containers[id]?.state = .exited(code: 137, cause: "")
@@ -134,5 +155,32 @@ struct StandaloneTests {
         bench.handle(.connected)
         bench.handle(.listed(2, []))
         #expect(bench.steps == ["start", "wire", "serve", "announce", "start"])
+    }
+
+    @Test("a restart policy is carried out once the cause of its failures has passed")
+    func dueOnFullDisk() throws {
+        var bench = Bench()
+        try bench.run()
+        for id in ["user", "pause"] { bench.containers[id]?.state = .exited(code: 255, cause: "") }
+        bench.containers["user"]?.isDue = true
+        bench.isDiskFull = true
+        bench.handle(.connected)
+        bench.handle(.listed(2, []))
+        bench.wait(seconds: 600)
+        #expect(bench.containers["user"]?.pid == nil)
+        #expect(bench.report == .settled(revision: 2, problem: "no space left"))
+        bench.isDiskFull = false
+        bench.wait(seconds: 30)
+        #expect(bench.containers["user"]?.pid != nil)
+        #expect(bench.report == .settled(revision: 2, problem: nil))
+    }
+
+    @Test("an exit without an event is noticed within 30 seconds")
+    func lostEvent() throws {
+        var bench = Bench()
+        try bench.run()
+        bench.containers["user"]?.state = .exited(code: 0, cause: "")
+        bench.wait(seconds: 30)
+        #expect(bench.steps == ["unwire", "stop"] && bench.requests == [])
     }
 }

@@ -58,6 +58,8 @@ struct StandaloneRun {
     private var wiring: Wiring?
     /// Why the current revision cannot be carried out.
     private var problem: String?
+    /// Whether only its user can remove the cause of the problem.
+    private var isRefused = false
     private var isWaiting = false
 
     init(_ task: StandaloneTask) { self.task = task }
@@ -80,7 +82,7 @@ struct StandaloneRun {
     }
 
     mutating func change(to new: StandaloneTask) {
-        (task, problem, attempts) = (new, nil, TaskRun.Attempts())
+        (task, problem, isRefused, attempts) = (new, nil, false, TaskRun.Attempts())
         doubt()
     }
 
@@ -104,10 +106,13 @@ struct StandaloneRun {
             return .look(network: task.pause ?? task.container, container: task.container)
         }
         let refusal = answers.first { $0?.observed == .rejected } ?? nil
-        if let refusal, problem == nil { problem = refusal.status.error }
-        if task.pause != nil, pause == .none { problem = "its pause container was removed" }
+        if let refusal, !isRefused { (problem, isRefused) = (refusal.status.error, true) }
+        if task.pause != nil, pause == .none {
+            (problem, isRefused) = ("its pause container was removed", true)
+        }
         let isRunning = container.sight?.isRunning == true
-        let isStarting = (task.isHeld || container.sight?.isDue == true) && problem == nil
+        // A user who waits gets the error. A restart policy has no such user, so it is repeated.
+        let isStarting = task.isHeld ? problem == nil : container.sight?.isDue == true && !isRefused
         guard !isGone, isRunning || isStarting else { return stepToEnd() }
         wantsAddresses = true
         // A container that runs on has lost its network with its pause container.
@@ -131,8 +136,9 @@ struct StandaloneRun {
         if ties.wired != .yes { return .wire(pid: pid) }
         if ties.served != .yes { return .serve(pid: pid) }
         if ties.announced != .yes { return .announce }
-        return container.sight?.isDue == true && !task.isHeld
-            ? .start(container: task.container) : nil
+        if container.sight?.isDue == true, !task.isHeld { return .start(container: task.container) }
+        if !isRefused { problem = nil }
+        return nil
     }
 
     private mutating func stepToEnd() -> Work.Step? {
