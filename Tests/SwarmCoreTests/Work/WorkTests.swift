@@ -87,6 +87,26 @@ struct WorkTests {
         #expect(world.announced == [other.id] && world.broken == [])
     }
 
+    @Test("a running task outlasts failures to connect it again, and shows their cause")
+    func adoptedOnFullDisk() {
+        var world = WorkWorld(seed: 2, faults: .none)
+        let (old, new) = (SwarmTask.fake(1), SwarmTask.fake(2))
+        world.add(old)
+        world.run(milliseconds: 1_000)
+        world.faults.isDiskFull = true
+        world.restartDaemon()
+        world.run(milliseconds: 1_000)
+        world.add(new)
+        world.run(milliseconds: 600_000)
+        let cause = "starting the task's resolver failed: no space left"
+        #expect(world.status(old) == "running started: \(cause)")
+        #expect(world.status(new) == "rejected preparing: \(cause)")
+        world.faults.isDiskFull = false
+        world.run(milliseconds: 31_000)
+        #expect(world.status(old) == "running started")
+        #expect(world.containers[old.displayName]?.isRunning == true && world.broken == [])
+    }
+
     @Test("a task that is to be ready waits before its start")
     func ready() {
         var world = WorkWorld(seed: 3, faults: .none)
@@ -319,6 +339,7 @@ extension WorkWorld {
             case (10, _):
                 let names = containers.keys.sorted()
                 if chance(30), let name = names.first { destroy(name) }
+            case (11, _) where chance(30): faults.isDiskFull.toggle()
             default: reap()
             }
             run(milliseconds: UInt64(generator.below(400)))

@@ -17,6 +17,8 @@ struct WorkWorld: ~Copyable {
         var lostReports: UInt32 = 0
         /// The engine drops an event, and leaves the stream open.
         var lostEvents: UInt32 = 0
+        /// The steps that store a resolver or names fail, until this is false again.
+        var isDiskFull = false
 
         static let none = Faults()
         static let many = Faults(
@@ -207,6 +209,8 @@ struct WorkWorld: ~Copyable {
             let end: Work.StepEnd
             if !step.isOnNode, !isEngineUp {
                 end = .failed(Work.Failure(.unknown, "the engine is away"))
+            } else if faults.isDiskFull, step.isStoring {
+                end = .failed(Work.Failure(.unknown, "no space left"))
             } else if chance(faults.refused) {
                 end = .failed(Work.Failure(.passing, "not now"))
             } else {
@@ -399,6 +403,13 @@ struct WorkWorld: ~Copyable {
 }
 
 extension Work.Step {
+    fileprivate var isStoring: Bool {
+        switch self {
+        case .serve, .announce: true
+        default: false
+        }
+    }
+
     /// Whether the step needs no engine.
     fileprivate var isOnNode: Bool {
         switch self {

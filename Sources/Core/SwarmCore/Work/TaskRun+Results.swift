@@ -20,7 +20,6 @@ extension TaskRun {
         case (.wire, .wired(let ports)):
             ties.wired = .yes
             reporting.note.ports = ports
-            if status.state == .running { _ = showNote() }
         case (.createNetworkContainer, .container(let sight)):
             network = sight.map { .there($0) } ?? .none
             // Interfaces and resolver of an earlier network container ended with it.
@@ -40,6 +39,7 @@ extension TaskRun {
             return
         }
         attempts = Attempts()
+        reporting.note.retry = ""
         if running.step == .drain, container.sight?.isRunning == true {
             attempts.notBefore = now.advanced(milliseconds: rules.drainMilliseconds)
             attempts.drainedAt = now
@@ -74,6 +74,11 @@ extension TaskRun {
         let pause = rules.pause(afterFailures: max(attempts.failures, attempts.failedLooks))
         attempts.notBefore = now.advanced(milliseconds: pause)
         guard step.isForward, end == nil else { return }
+        // After a restart of the daemon a task is connected again, and serves its clients meanwhile.
+        if step.isLocal, failure.kind != .final, status.state == .running {
+            reporting.note.retry = step.errorPrefix + failure.message
+            return
+        }
         if failure.kind == .final || attempts.failures >= rules.attemptsMax {
             fail(step.errorPrefix + failure.message)
         }

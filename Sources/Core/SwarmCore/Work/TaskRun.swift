@@ -135,7 +135,7 @@ struct TaskRun {
     /// Returns whether that changes the status.
     mutating func showNote() -> Bool {
         let old = status
-        status.error = reporting.note.problem
+        status.error = reporting.note.retry.isEmpty ? reporting.note.problem : reporting.note.retry
         status.ports = reporting.note.ports
         return status != old
     }
@@ -144,6 +144,8 @@ struct TaskRun {
 /// What users see at a running task.
 struct TaskNote: Hashable {
     var problem = ""
+    /// Why a step is repeated.
+    var retry = ""
     /// The ports of this node alone that lead to the task.
     var ports: [PortConfig] = []
 }

@@ -407,6 +407,9 @@ package struct Work: ~Copyable, Engine {
         if case .failed(let failure) = end, failure.kind == .waiting {
             explain(id.task, failure.message, at: now)
         }
+        if running.step.isLocal, let problem = runs[id.task]?.reporting.note.problem {
+            note(problem, at: id.task, now)
+        }
         if running.step == .drain { beginDrain(of: id.task, at: now) }
         release(running)
         changed.append(id.task)

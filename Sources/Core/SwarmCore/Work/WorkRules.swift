@@ -7,7 +7,7 @@ extension Work {
         package var stepsMax = 32
         /// Pulls and stops at once; most of their time is waiting.
         package var longStepsMax = 256
-        /// Attempts of a step on the way to a running task, before the task fails.
+        /// Attempts of a step on the way to a running task, before a task that does not run yet fails.
         package var attemptsMax = 4
         /// The pause after a step's first failure; it doubles with each further one.
         package var retryMilliseconds: UInt64 = 250
