@@ -42,6 +42,7 @@ struct StepRunner: Sendable {
         case .removeContainer(let container):
             try await engine.removeContainers(container, of: id)
             try await hooks.clear(id)
+        case .removeFiles: try await hooks.clear(id)
         case .drain: try await hooks.drain(id)
         case .unwire: try await hooks.unwire(id)
         case .pull, .createNetworkContainer, .wire, .serve, .create, .start, .announce:

@@ -68,7 +68,7 @@ struct ModelEngine {
             if let name = name(of: container), let old = containers.removeValue(forKey: name) {
                 events.append(.seen(old.listed, nil))
             }
-        case .pull, .wire, .serve, .announce, .drain, .unwire: break
+        case .pull, .wire, .serve, .announce, .drain, .unwire, .removeFiles: break
         }
         return .done
     }

@@ -107,6 +107,18 @@ struct WorkTests {
         #expect(world.containers[old.displayName]?.isRunning == true && world.broken == [])
     }
 
+    @Test("a task's secrets are removed when its container is removed at the engine")
+    func removedAtEngine() {
+        var world = WorkWorld(seed: 2, faults: .none)
+        let task = SwarmTask.fake(1)
+        world.add(task)
+        world.run(milliseconds: 1_000)
+        #expect(world.folders == [task.id])
+        world.destroy(task.displayName)
+        world.run(milliseconds: 1_000)
+        #expect(world.folders == [])
+    }
+
     @Test("a task that is to be ready waits before its start")
     func ready() {
         var world = WorkWorld(seed: 3, faults: .none)

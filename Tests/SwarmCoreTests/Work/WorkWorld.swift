@@ -69,6 +69,8 @@ struct WorkWorld: ~Copyable {
     var wired: Set<TaskID> = []
     var served: Set<TaskID> = []
     var announced: Set<TaskID> = []
+    /// Tasks with a directory for their secrets.
+    var folders: Set<TaskID> = []
     private(set) var broken: [String] = []
     private var isEngineUp = false
     private var events: [(moment: Moment, order: Int, event: Event)] = []
@@ -323,6 +325,7 @@ struct WorkWorld: ~Copyable {
                 return .failed(Work.Failure(.final, "No such container: \(network)"))
             }
             check(wired.contains(id) && served.contains(id), "\(id) is not wired")
+            folders.insert(id)
             create(task.displayName, id, .task)
             return .container(containers[task.displayName]?.sight)
         case .start(let container):
@@ -336,7 +339,8 @@ struct WorkWorld: ~Copyable {
             return .container(containers[name]?.sight)
         case .removeNetworkContainer(let container), .removeContainer(let container):
             if let name = name(of: container) { destroy(name) }
-            return .done
+            if case .removeContainer = step { folders.remove(id) }
+        case .removeFiles: folders.remove(id)
         case .wire:
             wired.insert(id)
             return .wired([PortConfig(target: 80, published: 30_000, mode: .host)])
@@ -413,7 +417,7 @@ extension Work.Step {
     /// Whether the step needs no engine.
     fileprivate var isOnNode: Bool {
         switch self {
-        case .wire, .serve, .announce, .drain, .unwire: true
+        case .wire, .serve, .announce, .drain, .unwire, .removeFiles: true
         default: false
         }
     }

@@ -87,12 +87,13 @@ extension TaskRun {
 
     private mutating func stepForward() -> Work.Step? {
         enter(.preparing, "preparing")
-        if container == .none, !isPulled { return .pull }
+        if container == .none, !files.isPulled { return .pull }
         guard let holder = network.sight, let pid = holder.pid else {
             return .createNetworkContainer
         }
         if ties.wired != .yes { return .wire(pid: pid) }
         if ties.served != .yes { return .serve(pid: pid) }
+        files.areStored = true
         guard let sight = container.sight else { return .create(networkContainer: holder.id) }
         show(sight)
         guard case .running(_, let health) = sight.state else {
@@ -136,7 +137,8 @@ extension TaskRun {
         if let end, end.state > status.state { status = end }
         if let id = network.id { return .removeNetworkContainer(id) }
         if isTied { return .unwire }
-        guard task == nil, let id = container.id else { return nil }
-        return .removeContainer(id)
+        guard let id = container.id else { return files.areStored ? .removeFiles : nil }
+        files.areStored = true
+        return task == nil ? .removeContainer(id) : nil
     }
 }

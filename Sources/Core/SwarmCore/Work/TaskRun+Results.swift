@@ -29,7 +29,8 @@ extension TaskRun {
             (.stop, .container(let sight)):
             container = sight.map { .there($0) } ?? .none
         case (.removeNetworkContainer, _): network = .none
-        case (.removeContainer, _): container = .none
+        case (.removeContainer, _): (container, files.areStored) = (.none, false)
+        case (.removeFiles, _): files.areStored = false
         default: tie(running.step)
         }
         if running.isDoubtful, running.step.mayBeOutdated { doubt(running.step) }
@@ -49,7 +50,7 @@ extension TaskRun {
     /// Notes what a step has done outside of the engine.
     private mutating func tie(_ step: Work.Step) {
         switch step {
-        case .pull: isPulled = true
+        case .pull: files.isPulled = true
         case .wire: ties.wired = .yes
         case .serve: ties.served = .yes
         case .announce: ties.announced = .yes
@@ -91,7 +92,7 @@ extension TaskRun {
         case .wire: ties.wired = .maybe
         case .serve: ties.served = .maybe
         case .announce: ties.announced = .maybe
-        case .pull, .drain, .unwire: break
+        case .pull, .drain, .unwire, .removeFiles: break
         default: doubt(step)
         }
     }
@@ -104,7 +105,7 @@ extension TaskRun {
             container = .unseen(id: container.id)
         case .createNetworkContainer, .removeNetworkContainer: network = .unseen(id: network.id)
         case .create, .start, .stop, .removeContainer: container = .unseen(id: container.id)
-        case .pull, .wire, .serve, .announce, .drain, .unwire: break
+        case .pull, .wire, .serve, .announce, .drain, .unwire, .removeFiles: break
         }
     }
 

@@ -39,6 +39,13 @@ struct TaskRun {
         var announced = Tie.no
     }
 
+    /// What the node has on disk for the task's container.
+    struct Files {
+        var isPulled = false
+        /// Whether its secrets and configs may have a directory.
+        var areStored = false
+    }
+
     struct Running {
         let number: UInt64
         let step: Work.Step
@@ -77,7 +84,7 @@ struct TaskRun {
     var network = Known.none
     var container = Known.none
     var ties = Ties()
-    var isPulled = false
+    var files = Files()
     /// The task's last status, reported once its interfaces are gone.
     var end: TaskStatus?
     /// Set once the container has stopped: then the end is reported in any case.
@@ -107,6 +114,7 @@ struct TaskRun {
             end = status
         } else if isOld, !isAttachment {
             ties = Ties(wired: .maybe, served: .maybe, announced: .maybe)
+            files.areStored = true
         }
     }
 
@@ -119,6 +127,7 @@ struct TaskRun {
     /// Whether nothing of a deleted task is left.
     var isOver: Bool {
         task == nil && running == nil && network == .none && container == .none && ties == Ties()
+            && !files.areStored
     }
 
     var spec: ContainerSpec? { task?.template.value.spec.container }

@@ -30,6 +30,8 @@ extension Work {
         /// Kill and remove the container that holds the namespace.
         case removeNetworkContainer(String)
         case removeContainer(String)
+        /// Remove the secrets and configs of a task that has no container.
+        case removeFiles
     }
 
     /// Identifies a step that was begun; numbers are never reused.
@@ -140,7 +142,7 @@ extension Work.Step {
     /// Whether the step only concerns the node's own network and names.
     var isLocal: Bool {
         switch self {
-        case .wire, .serve, .announce, .drain, .unwire: true
+        case .wire, .serve, .announce, .drain, .unwire, .removeFiles: true
         default: false
         }
     }
@@ -157,7 +159,8 @@ extension Work.Step {
     var isForward: Bool {
         switch self {
         case .pull, .createNetworkContainer, .wire, .serve, .create, .start, .announce: true
-        case .look, .drain, .stop, .unwire, .removeNetworkContainer, .removeContainer: false
+        case .look, .drain, .stop, .unwire, .removeNetworkContainer, .removeContainer, .removeFiles:
+            false
         }
     }
 }
