@@ -1,3 +1,4 @@
+import Node
 import Testing
 
 @testable import SwarmCore
@@ -26,6 +27,33 @@ struct ManagersTests {
         for fault in SwarmPlan.faults(managers: 3) { #expect(figures[fault.rawValue] ?? 0 > 0) }
         let names = ["leaders", "answered", "unanswered", "forwarded", "restored", "down", "left"]
         for name in names { #expect(figures[name] ?? 0 > 0, "\(name)") }
+    }
+
+    @Test("a node that is promoted on a full disk votes only once its role is stored")
+    func promotedOnFullDisk() throws {
+        for seed in 1...3 as ClosedRange<UInt64> {
+            let world = world(seed) { $0.faultMilliseconds = 1 << 40 }
+            world.begin()
+            let place = try #require(world.machines.firstIndex { $0.role == .worker })
+            let machine = world.machines[place]
+            let id = try #require(machine.node)
+            machine.isDiskFull = true
+            world.submit([try #require(world.state.node(id)).update(role: .manager)])
+            world.advance(milliseconds: 8_000)
+            #expect(machine.daemon?.engine.storageProblem?.contains("no space left") == true)
+            #expect(world.state.node(id)?.manager == nil)
+            machine.isDiskFull = false
+            world.advance(milliseconds: 8_000)
+            #expect(machine.role == .manager && machine.daemon?.engine.storageProblem == nil)
+            let seat = try #require(world.state.node(id)?.manager?.raftID)
+
+            // An earlier build has left the role of a worker beside the log.
+            world.strike(.kill, place, for: 1_000)
+            machine.folder.member?.role = .worker
+            world.advance(milliseconds: 8_000)
+            #expect(world.manager(on: place)?.member != nil)
+            #expect(world.state.node(id)?.manager?.raftID == seat)
+        }
     }
 
     @Test("no request takes effect twice when a new leader's calendar is hours ahead")

@@ -18,6 +18,10 @@ extension NodeLifecycle {
         case .worker(let member):
             if node == nil { return begin(.startNode(member)) }
             if manager != nil { return begin(.stopManager) }
+            // The leader's list of managers tells whether the stored role is outdated.
+            if storage.hasNewRole || (storage.isRoleInDoubt && node?.unlistedSince == nil) {
+                return false
+            }
             return hasLog && isDue(steps.notBefore, at: now) && begin(.removeLog(keepsCopy: false))
         case .manager(let member, let health): return manage(member, health, at: now)
         case .recovering(_, let member, let new?): return begin(.checkRecovery(member, new))
@@ -61,7 +65,7 @@ extension NodeLifecycle {
         if node == nil { return begin(.startNode(member)) }
         if health == .running { return tend(member, at: now) }
         if manager != nil { return begin(.stopManager) }
-        guard isDue(steps.notBefore, at: now) else { return false }
+        guard !storage.hasNewRole, isDue(steps.notBefore, at: now) else { return false }
         if case .replacing(let log, let keepsCopy) = health {
             return begin(
                 hasLog ? .removeLog(keepsCopy: keepsCopy) : .startManager(member, .empty(log))

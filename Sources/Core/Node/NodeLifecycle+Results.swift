@@ -36,6 +36,10 @@ extension NodeLifecycle {
             }
         case (.startRemoval, _): node = ActiveNode(removing: runsTasks, at: now)
         case (.stopNode, _): node = nil
+        case (.read, .stored(let member)):
+            storage = MemberStorage()
+            storage.isRoleInDoubt = hasLog && member?.isManager == false
+        case (.clear, _): storage = MemberStorage()
         case (.startManager(let member, _), _):
             manager = ManagerUpkeep(member, number: steps.count << 32, at: now)
         case (.stopManager, _): manager = nil

@@ -73,6 +73,8 @@ extension NodeLifecycle {
         case calendar(Timestamp)
         /// The node has a new certificate, or trusts a new root.
         case renewed(NodeIdentity, NodeRole)
+        /// The answer to `store`; nil if the member is on disk.
+        case stored(NodeFault?)
         case node(ActiveNode.Input)
         /// The manager has applied an entry, or its leader has changed.
         case managerChanged
@@ -87,7 +89,9 @@ extension NodeLifecycle {
         case begin(StepID, NodeStep)
         /// End a step early; its result does not matter.
         case cancel(StepID)
-        /// Store the member with its new certificate; the manager, if one runs, uses it too.
+        /// Store the member with its new certificate, and answer with `stored` at once.
+        case store(Member)
+        /// The manager, if one runs, uses the member's new certificate.
         case renew(Member)
         case node(ActiveNode.Output)
         case lookAtManager

@@ -23,6 +23,7 @@ package struct NodeLifecycle: ~Copyable, Engine {
     var manager: ManagerUpkeep?
     /// Whether a manager's log is stored.
     var hasLog = false
+    var storage = MemberStorage()
     var steps = Steps()
     var waiters: [Waiter] = []
     var pause: RestartPause
@@ -48,6 +49,9 @@ package struct NodeLifecycle: ~Copyable, Engine {
         pause = RestartPause(at: now)
     }
 
+    /// Why the node's newest certificate is not on disk; nil if it is.
+    package var storageProblem: String? { storage.problem }
+
     // MARK: Engine
 
     package mutating func handle(_ input: consuming Input, at now: Moment) {
@@ -61,6 +65,7 @@ package struct NodeLifecycle: ~Copyable, Engine {
             self.hasLog = hasLog
             finish(step, result, at: now)
         case .renewed(let identity, let role): renew(identity, role, at: now)
+        case .stored(let fault): if let line = storage.note(fault, at: now) { put(.log(line)) }
         case .node(let input): node?.handle(input, at: now)
         case .managerChanged: manager?.noteChange()
         case .manager(let view):
@@ -80,11 +85,15 @@ package struct NodeLifecycle: ~Copyable, Engine {
     package mutating func wake(at now: Moment) {
         node?.wake(at: now, calendar: calendar)
         if manager?.takeLook(at: now) == true { put(.lookAtManager) }
+        let member = phase.command == nil ? phase.activeMember : nil
+        if storage.takeAttempt(isPossible: member != nil, at: now), let member {
+            put(.store(member))
+        }
         settle(at: now)
     }
 
     package var nextWake: (moment: Moment, reason: WakeReason)? {
-        var next = (moment: steps.due, reason: WakeReason.lifecycle)
+        var next = (moment: min(steps.due, storage.nextAttempt), reason: WakeReason.lifecycle)
         for waiter in waiters { next.moment = min(next.moment, waiter.limit) }
         if let due = ask({ $0.nextWake }), due < next.moment { next = (due, .node) }
         if let due = manager?.nextLook, due < next.moment { next = (due, .manager) }
@@ -152,6 +161,8 @@ package struct NodeLifecycle: ~Copyable, Engine {
         guard var member = phase.activeMember else { return }
         let old = member
         (member.identity, member.role) = (identity, role)
+        if role != old.role { storage.hasNewRole = true }
+        put(.store(member))
         put(.renew(member))
         let isRenewal = identity.root == old.identity.root
         log(

@@ -19,6 +19,8 @@ final class SwarmMachine {
     var rules: RulesVersion
     var engine = ModelEngine()
     var folder = Folder()
+    /// Whether a new certificate cannot be stored.
+    var isDiskFull = false
     /// Nil while it does not run.
     var daemon: SwarmDaemon?
     /// Counts the starts and ends of the daemon.

@@ -76,8 +76,12 @@ extension SwarmWorld {
             case .reply(let id, let fault): checkReply(to: id, fault, place)
             case .begin(let id, let step): begin(step, id, place)
             case .cancel: endCall(place)
-            case .renew(let member):
+            case .store where machines[place].isDiskFull:
+                daemon.engine.handle(.stored(NodeFault(.failed, "no space left")), at: now)
+            case .store(let member):
                 machines[place].folder.member = member
+                daemon.engine.handle(.stored(nil), at: now)
+            case .renew(let member):
                 if member.isManager { manager(on: place)?.identity = member.identity }
             case .node(let output): perform(output, daemon, place)
             case .lookAtManager:

@@ -80,7 +80,7 @@ package final class NodeDriver: Sendable {
     /// The node after the engine's last turn.
     struct Status: Sendable {
         var phase = NodeLifecycle.Phase.starting
-        /// Why its manager does not run.
+        /// Why its manager does not run, or its certificate is not stored.
         var problem: String?
         var manager: SwarmManager?
         var parts: NodeParts?

@@ -78,7 +78,7 @@ struct NodeLoop: ~Copyable {
         published.publish(
             NodeDriver.Status(
                 phase: engine.phase,
-                problem: engine.problem,
+                problem: engine.problem ?? engine.storageProblem,
                 manager: manager,
                 parts: node?.parts
             )
@@ -132,7 +132,8 @@ struct NodeLoop: ~Copyable {
                 replies.removeValue(forKey: id)?.resume(returning: fault)
             case .begin(let id, let step): begin(id, step)
             case .cancel(let id): if step?.id == id { step?.task.cancel() }
-            case .renew(let member): keep(member)
+            case .store(let member): store(member)
+            case .renew(let member): renew(member)
             case .node(let output): execute(output)
             case .lookAtManager:
                 guard let manager else { continue }
@@ -187,15 +188,17 @@ struct NodeLoop: ~Copyable {
         node = consume running
     }
 
-    private func keep(_ member: Member) {
+    private mutating func store(_ member: Member) {
+        var fault: NodeFault?
         do {
             try folder.write(member)
         } catch {
-            logger.error(
-                "the node's new certificate is not stored; free space in the state directory",
-                metadata: ["why": "\(error)"]
-            )
+            fault = NodeFault(error)
         }
+        engine.handle(.stored(fault), at: Clock.now())
+    }
+
+    private func renew(_ member: Member) {
         do {
             if member.isManager { try manager?.renew(member.identity) }
         } catch {

@@ -100,7 +100,7 @@ final class SwarmService: Sendable {
                     isReachable: orders.trouble == nil
                 )
             }
-            node.problem = orders.trouble ?? ""
+            node.problem = orders.trouble ?? status.problem ?? ""
         case .manager: describe(status, removal: orders.removal, in: &node)
         case .starting, .stopping, .stopped:
             node.membership = .pending("the daemon is starting or stopping")
