@@ -154,6 +154,57 @@ struct SwarmGossipTests {
         }
     }
 
+    @Test("a node that starts alone has peers and backends once another node joins it")
+    func coldStart() async throws {
+        try await withSwarmMembers(2) { members in
+            let (one, two) = (members[0], members[1])
+            try await one.enter(swarmKeys())
+            try await one.add("web1", at: 2, behind: 100)
+            // Its only seed is no node, so it finds the other one only by being joined.
+            let board = try await one.restart(seeds: [.v4(IPv4Address(127, 94, 7, 99))])
+            #expect(try await eventually { try await one.gossip.hasNames(of: [Self.id]) })
+            #expect(board.value == nil && one.gossip.board.value == nil)
+
+            try await two.enter(swarmKeys(), seeds: [one])
+            try await two.add("web2", at: 3, behind: 100)
+            try await two.gossip.setOwnPeer("b", on: Self.id, peer(3, of: two))
+            #expect(await hears(one, [peer(3, of: two)]))
+            #expect(await eventually { Self.backends(board) == ["10.0.1.2", "10.0.1.3"] })
+            #expect(try await !one.hasAudited())
+        }
+    }
+
+    @Test("after a start, backends follow the node's own tasks while no other node answers")
+    func aloneAfterStart() async throws {
+        try await withSwarmMembers(1) { members in
+            let one = members[0]
+            try await one.enter(swarmKeys())
+            try await one.add("web1", at: 2, behind: 100)
+            let board = try await one.restart(seeds: [.v4(IPv4Address(127, 94, 7, 99))])
+            try await one.add("web2", at: 3, behind: 100)
+            #expect(await eventually { Self.backends(board) == ["10.0.1.2", "10.0.1.3"] })
+            #expect(try await !one.hasAudited())
+        }
+    }
+
+    @Test("a network's first container does not postpone the audit")
+    func auditStays() async throws {
+        try await withSwarmMembers(1) { members in
+            let one = members[0]
+            try await one.enter(swarmKeys())
+            let due = try await one.loop.perform { $0.gossip.tableSync?.auditAt }
+            try await one.gossip.setOwnPeer("a", on: Self.id, peer(2, of: one))
+            try await one.add("web", at: 2)
+            #expect(try await one.loop.perform { $0.gossip.tableSync?.auditAt } == due)
+        }
+    }
+
+    private static let id = SwarmMember.network
+
+    private static func backends(_ board: Watched<Backends?>) -> [String] {
+        (board.value?[id]?.services[IPv4Address(10, 0, 1, 100)] ?? []).map { "\($0)" }.sorted()
+    }
+
     @Test("keys are replaced one node after the other, and no news is lost")
     func keys() async throws {
         try await withSwarmMembers(2) { members in

@@ -52,6 +52,24 @@ final class SwarmMember: Sendable {
         try await gossip.enter(swarm)
     }
 
+    /// Starts gossip again as a daemon with running containers does; returns its backends.
+    func restart(seeds: [IPAddress]) async throws -> Watched<Backends?> {
+        await gossip.end(isLeaving: false)
+        let board = Watched<Backends?>(nil)
+        try await loop.perform { state in
+            state.endGossip()
+            state.follow(backends: board, isFresh: false)
+        }
+        var swarm = swarm(swarmKeys())
+        swarm.seeds = seeds
+        try await gossip.enter(swarm)
+        return board
+    }
+
+    func hasAudited() async throws -> Bool {
+        try await loop.perform { state in state.gossip.tableSync?.hasAudited == true }
+    }
+
     func swarm(
         _ keys: [EncryptionKey],
         seeds: [SwarmMember] = [],

@@ -115,6 +115,7 @@ struct ControlState: ~Copyable {
     private mutating func show(_ effect: Effect) {
         publication.publish(effect, of: registry, keeper, to: server)
         gossip.tableSync?.announce(effect, registry)
+        if !effect.ownEndpoints.isEmpty { gossip.hasOwnChange = true }
         balance(effect.networks)
         showHandmade(effect.networks)
         waiters.notify()
@@ -275,9 +276,9 @@ struct ControlState: ~Copyable {
             follow(registry.degrade(gossip.returning.takeDue(at: now)))
         }
         if gossip.tableSync?.hasBacklog == true,
-            let effect = gossip.tableSync?.continueNews(&registry), effect.isVisible
+            let effect = gossip.tableSync?.continueNews(&registry)
         {
-            follow(effect)
+            if effect.isVisible { follow(effect) } else { balance([]) }
         }
         if let due = gossip.tableSync?.auditAt, due <= now { gossip.tableSync?.beginAudit() }
     }

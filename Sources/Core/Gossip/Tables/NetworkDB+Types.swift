@@ -162,6 +162,8 @@ extension NetworkDB {
         case acked([UInt8], from: NodeName)
         case attach(NetworkID)
         case detach(NetworkID)
+        /// Request the tables of networks on which this node was alone; `synced` follows for each.
+        case syncWhereAlone
         /// Changes to this node's entries, in networks that it is attached to.
         case change([OwnChange])
         /// Announce that this node leaves; `leaveMembership` follows.

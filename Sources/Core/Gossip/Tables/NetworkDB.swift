@@ -146,6 +146,7 @@ package struct NetworkDB: ~Copyable, Engine {
         case .acked(let bytes, let node): receiveAck(bytes, from: node, at: now)
         case .attach(let network): attach(to: network, at: now)
         case .detach(let network): detach(from: network, at: now)
+        case .syncWhereAlone: askWhereAlone(at: now)
         case .change(let changes): for change in changes { make(change, at: now) }
         case .leave: leave(at: now)
         case .membershipLeft: endMembership(at: now)

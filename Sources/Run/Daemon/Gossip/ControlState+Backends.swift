@@ -26,6 +26,7 @@ extension ControlState {
     /// tables of other nodes have arrived.
     mutating func follow(backends board: Watched<Backends?>?, isFresh: Bool = true) {
         gossip.backends = board
+        gossip.hasOwnChange = false
         if isFresh { board?.publish([:]) }
         balance(registry.networks.keys)
     }
@@ -34,7 +35,7 @@ extension ControlState {
     mutating func balance(_ networks: some Sequence<DomainName>) {
         guard let board = gossip.backends else { return }
         guard let known = board.value else {
-            guard gossip.tableSync?.hasAudited == true else { return }
+            guard gossip.hasNewerBackends else { return }
             board.publish([:])
             return balance(registry.networks.keys)
         }

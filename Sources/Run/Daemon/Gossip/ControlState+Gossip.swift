@@ -60,6 +60,7 @@ extension ControlState {
     mutating func followGossip() {
         guard let service = gossip.service else { return }
         let events = service.follow()
+        if events.hasNewMember { gossip.tableSync?.noteNewMember() }
         var effect = Effect()
         if !events.degradations.isEmpty {
             let changes = events.degradations

@@ -19,6 +19,8 @@ actor GossipControl {
     nonisolated private let running = Mutex<GossipService?>(nil)
     /// The swarm whose gossip runs.
     private var swarm: SwarmGossip?
+    /// Whether the node is known to be in no swarm, so that it enters the next one as a new node.
+    private var isOutside = false
     private var lastChange: Task<Void, any Error>?
 
     init(loop: ControlLoop, logger: Logger) {
@@ -86,6 +88,7 @@ actor GossipControl {
     // MARK: Changes
 
     private func startConfigured() async throws {
+        isOutside = true
         let configuration = try await loop.perform { state in state.configuration }
         guard let settings = configuration.gossip else { return }
         let plan = try GossipPlan(configuration, settings)
@@ -123,12 +126,12 @@ actor GossipControl {
         }
         let configuration = try await loop.perform { state in state.configuration }
         let wasConfigured = service?.isOfSwarm == false
-        let plan = try GossipPlan(configuration, new, isReturning: !wasConfigured)
+        let plan = try GossipPlan(configuration, new, isReturning: !isOutside)
         try await stop()
         try await use(new)
         do {
             try await start(plan, configuration)
-            swarm = new
+            (swarm, isOutside) = (new, false)
         } catch let error as SystemError {
             let advice =
                 error.isAddressInUse

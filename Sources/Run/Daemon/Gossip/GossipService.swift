@@ -29,7 +29,8 @@ final class GossipService: Sendable {
     let isOfSwarm: Bool
     /// Whether the node was in this swarm before the daemon's start.
     let isReturning: Bool
-    private let earlierMembers: [SeedAddress]
+    /// The nodes to join at the start, and the members of the previous run.
+    private let seeds: (given: [SeedAddress], earlier: [SeedAddress])
     private let overdue = Atomic(false)
     private let clocks: TableClocks?
     private let keeping: Task<Void, Never>?
@@ -83,7 +84,7 @@ final class GossipService: Sendable {
         hasTables = plan.hasTables
         isOfSwarm = plan.isOfSwarm
         isReturning = plan.isReturning
-        earlierMembers = plan.earlierMembers
+        seeds = (plan.join, plan.earlierMembers)
         let clocks =
             plan.hasTables
             ? TableClocks(files, node, isOfSwarm: plan.isOfSwarm, logger) : nil
@@ -153,6 +154,8 @@ final class GossipService: Sendable {
     struct Followed {
         /// Whether the member list may have changed.
         var isNews = false
+        /// Whether another member may have joined.
+        var hasNewMember = false
         /// Members that became degraded or recovered, in order.
         var degradations: [(node: NodeName, isDegraded: Bool)] = []
     }
@@ -171,8 +174,10 @@ final class GossipService: Sendable {
             logger.warning("gossip: events were lost", metadata: ["count": "\(news.dropped)"])
         }
         var followed = Followed(isNews: !news.events.isEmpty || news.dropped > 0)
+        followed.hasNewMember = news.dropped > 0
         for event in news.events {
             follow(event)
+            if case .joined(let node) = event.event, node != own { followed.hasNewMember = true }
             if let degrade = degrade(event) { followed.degradations.append(degrade) }
         }
         return followed
@@ -250,7 +255,7 @@ final class GossipService: Sendable {
             joins.settle(address, .joined)
         case .joinFailed(let address, let isResolved, let milliseconds):
             logger.log(
-                level: earlierMembers.contains(address) ? .debug : .warning,
+                level: seeds.earlier.contains(address) ? .debug : .warning,
                 isResolved
                     ? "no answer from a node to join" : "cannot resolve the name of a node to join",
                 metadata: ["address": "\(address)", "retryIn": "\(milliseconds) ms"]
@@ -352,6 +357,9 @@ final class GossipService: Sendable {
     }
 
     // MARK: Joining
+
+    /// Whether the node knew of other nodes at its start.
+    var hasSeeds: Bool { !seeds.given.isEmpty || !seeds.earlier.isEmpty }
 
     /// Joins without waiting for an answer.
     func seek(_ addresses: [SeedAddress]) {

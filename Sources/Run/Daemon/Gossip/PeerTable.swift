@@ -62,12 +62,12 @@ struct PeerTable {
         changed.insert(id)
     }
 
-    /// Passes on what has changed in `networks`, to which the node is attached.
+    /// Passes on what has changed in those of `networks` whose tables have arrived.
     ///
+    /// In the other networks the kernel keeps the peers that it knew before the daemon's start.
     /// `own`: the address of this node, whose earlier run may still have entries.
     mutating func publish(_ networks: Set<NetworkID>, besides own: IPAddress) {
-        // After a start the kernel still knows the peers, which is better than a part of them.
-        if shown == nil, !networks.isSubset(of: complete) { return }
+        if shown == nil, complete.isEmpty, !networks.isEmpty { return }
         if shown != nil, changed.isEmpty { return }
         var peers = shown ?? [:]
         for id in changed { peers["\(id)"] = list(of: id, besides: own) }

@@ -13,7 +13,9 @@ import Names
 struct TableSync {
     /// The time between two audits.
     private static let auditMilliseconds: UInt64 = 60_000
-    /// The time to the first one after a start in a swarm: readers of addresses may wait for it.
+    /// The time to the first one after a start in a swarm.
+    ///
+    /// It ends the wait for nodes that do not answer, whose tasks are still backends in the kernel.
     private static let firstAuditMilliseconds: UInt64 = 10_000
     /// Maximum table changes per turn of the control thread.
     private static let newsPerTurn = 8192
@@ -26,6 +28,8 @@ struct TableSync {
     var attached: Set<NetworkID> = []
     var swarm = SwarmTables()
     var peers: PeerTable
+    /// Attached networks whose table was requested from all members, also if there were none.
+    private var asked: Set<NetworkID> = []
     /// Networks that cannot be announced.
     private var unspeakable: Set<DomainName> = []
     /// Table changes for the next turns.
@@ -52,7 +56,20 @@ struct TableSync {
     var hasBacklog: Bool { !backlog.isEmpty }
 
     /// Whether the registry has what other nodes have announced in a network.
-    func hasNames(of id: NetworkID) -> Bool { peers.isComplete(id) && audit?.isCounted != false }
+    func hasNames(of id: NetworkID) -> Bool { asked.contains(id) && audit?.isCounted != false }
+
+    /// Whether the registry has all that the present members know, also if there are none.
+    var hasAllNames: Bool { attached.allSatisfy(hasNames) }
+
+    /// Whether other members have answered for all networks, or the wait for them is over.
+    var hasAllTables: Bool { hasAudited || hasAllNames && attached.allSatisfy(peers.isComplete) }
+
+    /// Requests the tables that this node has found empty because it was alone.
+    ///
+    /// NetworkDB does that by itself only on the node that joins, not on the one that is joined.
+    func noteNewMember() {
+        if !attached.allSatisfy(peers.isComplete) { plane.node.change([.syncWhereAlone]) }
+    }
 
     /// Problems with announcements, one sentence each.
     var problems: [String] {
@@ -122,6 +139,7 @@ struct TableSync {
             if attached.insert(id).inserted { inputs.append(.attach(id)) }
         } else if attached.remove(id) != nil {
             inputs.append(.detach(id))
+            asked.remove(id)
             peers.remove(id)
         }
     }
@@ -183,6 +201,8 @@ struct TableSync {
                     "a network's table is synchronised",
                     metadata: ["network": "\(network)"]
                 )
+                guard attached.contains(network) else { continue }
+                asked.insert(network)
                 // A node that has started again may not have found the others yet.
                 if !isAlone || !plane.isReturning { peers.complete(network) }
             case .refused(let change, let refusal): note(change, refusal)
@@ -190,6 +210,8 @@ struct TableSync {
                 // The changes before the snapshot are in it.
                 if !changes.isEmpty { effect.merge(registry.take(changes, at: now)) }
                 changes = []
+                // The news of the first answer may have been lost.
+                if hasAudited, attached.contains(id) { asked.insert(id) }
                 comparePeers(entries, of: id)
                 effect.merge(compare(entries, of: id, &registry, at: now))
             }
@@ -246,7 +268,10 @@ struct TableSync {
         done: (@Sendable (Int?) -> Void)? = nil
     ) {
         endWaiting(nil)
-        if isCounted { hasAudited = true }
+        if isCounted {
+            hasAudited = true
+            auditAt = Clock.now().advanced(milliseconds: Self.auditMilliseconds)
+        }
         if let done { auditWaiters = [done] }
         audit = TableAudit(
             isCounted: isCounted,
@@ -254,7 +279,6 @@ struct TableSync {
             networks: Set(networks.keys)
         )
         refused = []
-        auditAt = Clock.now().advanced(milliseconds: Self.auditMilliseconds)
         plane.node.askForSnapshots()
         // Without a network there is nothing to wait for.
         if audit?.isDone == true { endAudit() }

@@ -67,9 +67,8 @@ final class TaskNames: Sendable {
     func announce(_ requests: [EndpointRequest], of task: TaskID, isStarting: Bool) async throws {
         try await change(task) { state, sandbox throws(ControlState.Failure) in
             guard let sandbox else { throw .system("the container no longer has a resolver") }
-            let old = state.registry.endpoints(ofSandbox: sandbox).map {
-                Change.removeEndpoint($0.id)
-            }
+            let known = state.registry.endpoints(ofSandbox: sandbox)
+            let old = known.map { Change.removeEndpoint($0.id) }
             // Only an endpoint that is tied to a process can fail.
             var new = requests.compactMap {
                 try? RequestMapping.endpoint(
@@ -81,6 +80,8 @@ final class TaskNames: Sendable {
                 )
             }
             for place in new.indices { new[place].isStarting = isStarting }
+            // After a restart of the daemon, a running task announces what it has already.
+            if known.count == new.count, new.allSatisfy(known.contains) { return }
             if old.isEmpty {
                 if !new.isEmpty { try state.commit(.addEndpoints(new)) }
             } else {
