@@ -28,11 +28,13 @@ package struct SwarmFolder: Sendable {
     private static let format = 4
     private static let bytesMax = 65_536
 
-    package let path: String
+    /// The directory that contains this one.
+    package let stateDirectory: String
     package let unlockKey = UnlockKey()
 
-    package init(stateDirectory: String) { path = stateDirectory + "/cluster" }
+    package init(stateDirectory: String) { self.stateDirectory = stateDirectory }
 
+    package var path: String { stateDirectory + "/cluster" }
     package var log: String { path + "/log" }
     var file: String { path + "/member.json" }
     private var mark: String { path + "/unfinished" }

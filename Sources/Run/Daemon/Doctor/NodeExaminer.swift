@@ -44,8 +44,7 @@ struct NodeExaminer: Sendable {
     func machine() async -> MachineState {
         async let upstreams = silentUpstreams()
         let (engine, root) = await around.engine.examine()
-        let state = String(around.folder.path.dropLast("/cluster".count))
-        let directories = [state] + [root].compactMap { $0 }
+        let directories = [around.folder.stateDirectory] + [root].compactMap { $0 }
         var machine = await onThread { [address = member?.tunnel] in
             MachineReader.read(directories: directories, address: address)
         }

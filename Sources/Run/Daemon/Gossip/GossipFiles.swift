@@ -30,13 +30,22 @@ package struct GossipFiles: Sendable {
             text = try TextFile.read(path: idPath, bytesMax: Self.bytesMax)
         } catch {
             guard error.isNoSuchFile else { throw error }
-            let id = KernelRandom.bytes(NodeMeta.idBytes)
-            try DurableFile.replace(idPath, with: Array((Hexadecimal.text(id) + "\n").utf8))
-            return id
+            return try replaceID()
         }
         guard let id = Hexadecimal.bytes(text.filter { !$0.isWhitespace }),
             id.count == NodeMeta.idBytes
         else { throw Damaged(description: "\(idPath) is not 32 hexadecimal digits") }
+        return id
+    }
+
+    /// Gives the node a new id, and returns it.
+    ///
+    /// Gossip takes members with one id for runs of one node. So a node gets a new one when it
+    /// enters a swarm: its machine may be a clone of another node's.
+    @discardableResult
+    func replaceID() throws(SystemError) -> [UInt8] {
+        let id = KernelRandom.bytes(NodeMeta.idBytes)
+        try DurableFile.replace(idPath, with: Array((Hexadecimal.text(id) + "\n").utf8))
         return id
     }
 

@@ -76,11 +76,15 @@ struct NodeSteps: Sendable {
             try await onThread {
                 // The first manager has begun the folder with its log.
                 if !folder.hasLog { try folder.create() }
+                try GossipFiles(directory: folder.stateDirectory).replaceID()
                 try folder.write(member)
             }
         case .restore(let backup, let new):
             try await host.check()
-            try await onThread { try SwarmBackup.restore(backup, new, settings) }
+            try await onThread {
+                try GossipFiles(directory: folder.stateDirectory).replaceID()
+                try SwarmBackup.restore(backup, new, settings)
+            }
         case .unlock(let key):
             guard try await onThread({ try folder.unlock(with: key) }) != nil else {
                 throw NodeFault(.wrongKey, "swarm could not be unlocked: invalid key provided")
