@@ -2,6 +2,8 @@ import Base
 import Configuration
 import HTTPAPI
 import Names
+import Foundation
+import Harness
 import Testing
 
 @Suite("Configuration: flags, environment, file, defaults")
@@ -48,6 +50,22 @@ struct ConfigurationPrecedenceTests {
         #expect(configuration.dns.upstreams?.map(\.address.port) == [53, 54])
         #expect(configuration.gossip?.bind.description == "10.0.0.9:7000")
         #expect(configuration.gossip?.join.map(\.description) == ["10.0.0.8:7946"])
+    }
+
+    @Test("with the systemd unit's variables, port 7946 stays free until gossip is configured")
+    func unit() throws {
+        let path = Repository.root.appending(path: "docs/reference/waggle.service").path
+        var variables: [String: String] = [:]
+        for line in Folder.text(path).split(separator: "\n") where line.hasPrefix("Environment=") {
+            let parts = line.split(separator: "=").map { String($0) }
+            variables[parts[1]] = parts[2]
+        }
+        func bind(_ file: String) throws -> String? {
+            try load(file, environment: variables).gossip?.bind.description
+        }
+        #expect(try bind("{}") == "127.0.0.1:0")
+        #expect(try bind(#"{"gossip": {"join": ["10.9.0.2"]}}"#) == "0.0.0.0:7946")
+        #expect(try bind(#"{"gossip": null}"#) == nil)
     }
 
     @Test("every scalar and list has a variable")
@@ -173,7 +191,7 @@ struct ConfigurationPrecedenceTests {
             ),
             (
                 "WAGGLE_GOSSIP", "null",
-                "unknown variable; expected one of WAGGLE_GOSSIP_BIND, WAGGLE_GOSSIP_ADVERTISE, WAGGLE_GOSSIP_JOIN, WAGGLE_GOSSIP_PROFILE, WAGGLE_GOSSIP_DELEGATE, WAGGLE_GOSSIP_KEYS"
+                "unknown variable; expected one of WAGGLE_GOSSIP_BIND, WAGGLE_GOSSIP_ADVERTISE, WAGGLE_GOSSIP_JOIN, WAGGLE_GOSSIP_LOOPBACK_PORT, WAGGLE_GOSSIP_PROFILE, WAGGLE_GOSSIP_DELEGATE, WAGGLE_GOSSIP_KEYS"
             ),
             ("WAGGLE_SANDBOXES", "[]", "unknown variable; no variable is allowed here"),
         ]

@@ -61,6 +61,8 @@ struct ConfigurationDocument {
     mutating func overlay(environment: [String: String]) throws(ConfigurationError) -> [String] {
         for key in ConfigurationKey.all {
             guard let text = environment[key.variable] else { continue }
+            // The systemd unit sets this one, which must not undo `"gossip": null`.
+            if key.dotted == "gossip.loopbackPort", root["gossip"] == .null { continue }
             set(key, key.value(of: text), source: .variable(key.variable))
         }
         try overlaySocket(environment)

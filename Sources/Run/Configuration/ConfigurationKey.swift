@@ -43,6 +43,7 @@ struct ConfigurationKey {
         ConfigurationKey("gossip.bind", .text, flag: "--gossip-bind"),
         ConfigurationKey("gossip.advertise", .text, flag: "--gossip-advertise"),
         ConfigurationKey("gossip.join", .list, flag: "--gossip-join"),
+        ConfigurationKey("gossip.loopbackPort", .number),
         ConfigurationKey("gossip.profile", .text),
         ConfigurationKey("gossip.delegate", .text),
         ConfigurationKey("gossip.keys", .list),

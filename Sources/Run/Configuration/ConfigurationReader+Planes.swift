@@ -24,6 +24,7 @@ extension ConfigurationReader {
         let delegate: Configuration.Gossip.Delegate =
             try choice("delegate", of: &reader) ?? .networkdb
         let keys = try keys(&reader)
+        let loopbackPort = try reader.int("loopbackPort", in: 0...65_535).map { UInt16($0) }
         try reader.finish()
         // Secure default: listen on loopback only, unless other nodes are configured.
         let isAlone = advertise == nil && join.isEmpty && keys.isEmpty
@@ -33,8 +34,9 @@ extension ConfigurationReader {
         // `::` also accepts IPv4.
         let all: IPAddress = speaksV6 ? .v6(IPv6Address(high: 0, low: 0)) : .v4(IPv4Address(0))
         let address = isAlone ? .v4(IPv4Address(127, 0, 0, 1)) : all
+        let port = isAlone ? loopbackPort ?? Self.gossipPort : Self.gossipPort
         return Configuration.Gossip(
-            bind: bind ?? SocketEndpoint(address: address, port: Self.gossipPort),
+            bind: bind ?? SocketEndpoint(address: address, port: port),
             isExplicit: bind != nil || !isAlone,
             advertise: advertise,
             join: join,
