@@ -69,10 +69,18 @@ struct ControlState: ~Copyable {
 
     // MARK: Changes
 
-    /// Makes a change that a command asks for.
-    mutating func commit(_ change: Change) throws(Failure) {
+    /// What happens to a change that the disk refuses.
+    enum Durability {
+        /// It fails, as that of a command does.
+        case required
+        /// It is stored later: what a container does cannot be refused.
+        case eventual
+    }
+
+    /// Checks a change and makes it.
+    mutating func commit(_ change: Change, _ durability: Durability = .required) throws(Failure) {
         try check(change)
-        try save([change])
+        try save([change], durability)
     }
 
     private func check(_ change: Change) throws(Failure) {
@@ -84,9 +92,12 @@ struct ControlState: ~Copyable {
     }
 
     /// Makes changes that were checked durable, and applies them as one.
-    mutating func save(_ changes: [Change]) throws(Failure) {
+    mutating func save(_ changes: [Change], _ durability: Durability = .required) throws(Failure) {
         do throws(SystemError) {
-            try saved.append(changes)
+            switch durability {
+            case .required: try saved.append(changes)
+            case .eventual: saved.appendOrCatchUp(changes, logger)
+            }
         } catch {
             logger.error(
                 "cannot store a change in the state directory",
@@ -130,14 +141,7 @@ struct ControlState: ~Copyable {
         for change in changes {
             logger.info("removed", metadata: ["what": "\(change.subject)", "why": "\(reason)"])
         }
-        do throws(SystemError) {
-            try saved.append(changes)
-        } catch {
-            logger.error(
-                "cannot store a change in the state directory",
-                metadata: ["error": "\(error)"]
-            )
-        }
+        saved.appendOrCatchUp(changes, logger)
         let effect = registry.apply(checked: changes, at: Clock.now())
         tellKeeper(effect)
         show(effect)
@@ -145,32 +149,15 @@ struct ControlState: ~Copyable {
     }
 
     /// Starts to rewrite the log if needed; `wake` continues step by step.
-    mutating func rewriteIfDue() {
-        guard saved.needsRewrite else { return }
-        do throws(SystemError) {
-            try saved.beginRewrite(registry)
-        } catch {
-            notifyNotRewritten(error)
-        }
-    }
-
-    private mutating func continueRewrite() {
-        do throws(SystemError) {
-            try saved.continueRewrite(registry)
-        } catch {
-            notifyNotRewritten(error)
-        }
-    }
-
-    /// Only a warning: the old log stays valid, just longer than necessary.
-    private func notifyNotRewritten(_ error: SystemError) {
-        logger.warning("cannot compact names.log", metadata: ["error": "\(error)"])
-    }
+    mutating func rewriteIfDue() { saved.beginRewriteIfDue(registry, logger) }
 
     // MARK: Commands
 
     /// Adds a sandbox for a command; its sockets are open when this returns.
-    mutating func add(_ request: SandboxRequest) throws(Failure) {
+    mutating func add(
+        _ request: SandboxRequest,
+        _ durability: Durability = .required
+    ) throws(Failure) {
         let sandbox: Sandbox
         do throws(SystemError) {
             sandbox = try RequestMapping.sandbox(request, origin: .command)
@@ -184,7 +171,7 @@ struct ControlState: ~Copyable {
             throw .system("\(subject)\(problem)")
         }
         do throws(Failure) {
-            try save([.addSandbox(sandbox)])
+            try save([.addSandbox(sandbox)], durability)
         } catch {
             keeper.handle(.withdraw(sandbox.name), at: Clock.now())
             runKeeper()
@@ -255,13 +242,14 @@ struct ControlState: ~Copyable {
         let moments = [
             hasWork ? now : nil, registry.nextWake(), keeper.nextWake?.moment, waiters.nextWake,
             host.upstreams.due, awaited.nextWake, gossip.tableSync?.auditAt,
-            gossip.returning.nextWake,
+            gossip.returning.nextWake, saved.nextCatchUp,
         ]
         return moments.compactMap { $0 }.min()
     }
 
     mutating func wake(at now: Moment) {
-        if saved.isBeingRewritten { continueRewrite() }
+        saved.continueRewrite(registry, logger)
+        if saved.nextCatchUp != nil { rewriteIfDue() }
         let expired = registry.expiredEndpoints(at: now)
         drop(expired.map { .removeEndpoint($0) }, because: "its TTL has expired")
         let forgotten = registry.forgetEmptyServices(at: now)

@@ -2,6 +2,7 @@ import Base
 import HTTPAPI
 import JSONWire
 import LinuxSystem
+import Logging
 import Names
 
 /// The log of changes by commands: one record per accepted change, replayed at startup.
@@ -13,18 +14,26 @@ struct RegistryLog: ~Copyable {
     /// The log is rewritten once it exceeds twice its last rewritten size by this many bytes.
     private static let slackBytes = 1 << 20
 
+    /// The time between attempts to rewrite a log that lacks changes.
+    private static let retryMilliseconds: UInt64 = 2000
+
     /// Endpoints written per step of a rewrite.
     private static let stepEndpoints = 2000
 
     private var log: LineLog
     private var bytesAfterRewrite = 0
     private var rewrite: Rewrite?
+    /// Why the log lacks changes that were applied; nil once a rewrite has added them.
+    private(set) var problem: SystemError?
+    private var lastAttempt = Moment.zero
 
     /// A rewrite in progress.
     private struct Rewrite: ~Copyable {
         var file: LineLog.Replacement
         /// Remaining endpoints, the next one last.
         var endpoints: [String]
+        /// Whether a change since its beginning is in neither log.
+        var isIncomplete = false
     }
     /// Size of an incomplete record after a crash, which was truncated.
     let tornBytes: Int
@@ -57,6 +66,29 @@ struct RegistryLog: ~Copyable {
         if !records.isEmpty { try log.append(all: records) }
     }
 
+    /// Writes changes that are applied in any case; if that fails, a later rewrite adds them.
+    mutating func appendOrCatchUp(_ changes: [Change], _ logger: Logger) {
+        do throws(SystemError) {
+            try append(changes)
+        } catch {
+            if problem == nil {
+                lastAttempt = Clock.now()
+                logger.error(
+                    "cannot store a change in the state directory; trying again",
+                    metadata: ["error": "\(error)"]
+                )
+            }
+            problem = error
+            rewrite?.isIncomplete = true
+        }
+    }
+
+    /// When to rewrite a log that lacks changes.
+    var nextCatchUp: Moment? {
+        guard problem != nil, rewrite == nil else { return nil }
+        return lastAttempt.advanced(milliseconds: Self.retryMilliseconds)
+    }
+
     /// Whether the log has grown enough to be rewritten.
     var needsRewrite: Bool {
         rewrite == nil && log.size > 2 * bytesAfterRewrite + Self.slackBytes
@@ -64,11 +96,38 @@ struct RegistryLog: ~Copyable {
 
     var isBeingRewritten: Bool { rewrite != nil }
 
+    /// Starts a rewrite if the log has grown, or lacks changes.
+    mutating func beginRewriteIfDue(_ registry: borrowing Registry, _ logger: Logger) {
+        guard needsRewrite || nextCatchUp ?? .distantFuture <= Clock.now() else { return }
+        do throws(SystemError) {
+            try beginRewrite(registry)
+        } catch {
+            warn(of: error, logger)
+        }
+    }
+
+    /// Writes the next part of a rewrite, if one has begun.
+    mutating func continueRewrite(_ registry: borrowing Registry, _ logger: Logger) {
+        do throws(SystemError) {
+            try continueRewrite(registry)
+        } catch {
+            warn(of: error, logger)
+        }
+    }
+
+    /// Only a warning: the old log stays valid, just longer than necessary.
+    private func warn(of error: SystemError, _ logger: Logger) {
+        // A log that lacks changes is on the list of problems, and is tried every few seconds.
+        if problem != nil { return }
+        logger.warning("cannot compact names.log", metadata: ["error": "\(error)"])
+    }
+
     /// Starts to rewrite the log from the current state; `continueRewrite` continues.
     ///
     /// Changes made meanwhile are appended to the old log and then copied to the end of the new
     /// one. Replaying them after the new records gives the same state.
     mutating func beginRewrite(_ registry: borrowing Registry) throws(SystemError) {
+        lastAttempt = Clock.now()
         let networks = registry.networks.keys.sorted().compactMap { name -> Change? in
             guard let state = registry.networks[name], state.explicit == .command else {
                 return nil
@@ -104,7 +163,9 @@ struct RegistryLog: ~Copyable {
                 return
             }
             try log.append(Self.services(registry), to: &rewrite.file)
+            let isIncomplete = rewrite.isIncomplete
             try log.adopt(rewrite.file)
+            if !isIncomplete { problem = nil }
             bytesAfterRewrite = log.size
         } catch {
             log.discardReplacement()

@@ -43,6 +43,9 @@ enum Reports {
         if state.publication.routes.defaults.isEmpty {
             list.append("no upstreams: only local names resolve")
         }
+        if let error = state.saved.problem {
+            list.append("state directory: \(error); free space there, or check its disk")
+        }
         list += state.gossip.problems
         list += state.gossip.tableSync?.problems ?? []
         list += state.configuration.notYetBuilt

@@ -8,7 +8,7 @@ import Synchronization
 /// The resolvers and names of a node's containers, which the control thread keeps.
 ///
 /// Sandboxes and endpoints are stored like those of a command, so names are answered while the
-/// daemon starts, before the container engine is asked.
+/// daemon starts, before the container engine is asked. A full disk refuses none of these changes.
 final class TaskNames: Sendable {
     private let node: RunningNode
     private let loop: ControlLoop
@@ -53,12 +53,12 @@ final class TaskNames: Sendable {
                 // An earlier version has bound port 53 itself.
                 new.redirect = old.redirect
                 if old.place.processID == pid, (old.name, old.files) == (new.name, new.files) {
-                    if old != new { try state.commit(.replaceSandbox(new)) }
+                    if old != new { try state.commit(.replaceSandbox(new), .eventual) }
                     return
                 }
-                try state.commit(.removeSandbox(old.name))
+                try state.commit(.removeSandbox(old.name), .eventual)
             }
-            try state.add(request)
+            try state.add(request, .eventual)
             sandboxes.withLock { $0?[task] = request.name }
         }
     }
@@ -83,9 +83,9 @@ final class TaskNames: Sendable {
             // After a restart of the daemon, a running task announces what it has already.
             if known.count == new.count, new.allSatisfy(known.contains) { return }
             if old.isEmpty {
-                if !new.isEmpty { try state.commit(.addEndpoints(new)) }
+                if !new.isEmpty { try state.commit(.addEndpoints(new), .eventual) }
             } else {
-                try state.save(old + [.addEndpoints(new)])
+                try state.save(old + [.addEndpoints(new)], .eventual)
             }
         }
     }
@@ -95,7 +95,7 @@ final class TaskNames: Sendable {
         try await change(task) { state, sandbox throws(ControlState.Failure) in
             guard let sandbox else { return }
             for endpoint in state.registry.endpoints(ofSandbox: sandbox) where !endpoint.drained {
-                try state.commit(.drainEndpoint(endpoint.id))
+                try state.commit(.drainEndpoint(endpoint.id), .eventual)
             }
         }
     }
@@ -103,7 +103,7 @@ final class TaskNames: Sendable {
     /// Closes the task's resolver; its names end with it.
     func remove(_ task: TaskID) async throws {
         try await change(task) { state, sandbox throws(ControlState.Failure) in
-            if let sandbox { try state.commit(.removeSandbox(sandbox)) }
+            if let sandbox { try state.commit(.removeSandbox(sandbox), .eventual) }
         }
         sandboxes.withLock { $0?[task] = nil }
     }
