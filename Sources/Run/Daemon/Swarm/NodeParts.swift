@@ -1,8 +1,10 @@
 import Agent
 import ClusterPort
 import DockerWire
+import LinuxSystem
 import Logging
 import Node
+import NodeStore
 import SwarmCore
 
 /// The agent and the networks of a running node, and the tasks in which they work.
@@ -14,6 +16,10 @@ final class NodeParts: Sendable {
     private let machine: DockerNode.Machine
     private let jobs: AsyncStream<NetworkUpkeep.Job>.Continuation
     private let work: Task<Void, Never>
+    private let stateDirectory: String
+
+    /// The free space that new tasks need: enough to replace the file of some hundred tasks.
+    private static let freeBytesMin: UInt64 = 1 << 20
 
     init(
         _ node: RunningNode,
@@ -34,6 +40,7 @@ final class NodeParts: Sendable {
         self.networks = networks
         self.machine = machine
         self.jobs = jobs
+        stateDirectory = settings.folder.stateDirectory
         work = Task {
             await withDiscardingTaskGroup { group in
                 if let agent {
@@ -65,7 +72,14 @@ final class NodeParts: Sendable {
     }
 
     /// Why this node cannot run tasks; nil if it can, or if it is meant to run none.
-    var problem: String? { agent.flatMap { $0.status.problem ?? networks.problem } }
+    var problem: String? { agent.flatMap { $0.status.problem ?? networks.problem ?? diskProblem } }
+
+    /// A task that is not stored would be stopped at the next start of the daemon.
+    private var diskProblem: String? {
+        guard let space = try? DiskSpace(of: stateDirectory), space.usable < Self.freeBytesMin
+        else { return nil }
+        return "the disk of \(stateDirectory) is full; free space there"
+    }
 
     var facts: NodeFacts {
         var known = NodeDescription()
