@@ -178,6 +178,26 @@ struct FaultLadderTests {
         #expect(failures > rung / 3, "\(failures) of \(rung) stopped the journal")
     }
 
+    @Test("on a full disk the journal says how much room its spare segments leave")
+    func space() throws {
+        let store = DiskStore()
+        var settings = Script.settings
+        (settings.spares, settings.reserveBytes, settings.lowBytes) = (2, 0, 4096)
+        var journal = try Script.open(store, settings)
+        while try journal.prepare() {}
+        var levels = [journal.space]
+        store.capacity = store.usedBytes + 512
+        for index in 1...100 as ClosedRange<UInt64> where levels.last != .exhausted {
+            try journal.append(Script.batch(index...index))
+            while try journal.prepare() {}
+            if journal.space != levels.last { levels.append(journal.space) }
+        }
+        store.capacity = .max
+        while try journal.prepare() {}
+        levels.append(journal.space)
+        #expect(levels == [.enough, .low, .scarce, .exhausted, .enough])
+    }
+
     @Test("a disk that is full at any byte loses nothing, and writing goes on when there is space")
     func full() throws {
         let whole = DiskStore()

@@ -119,6 +119,27 @@ struct RaftFindingTests {
         #expect(group[1].applied.last?.content == .command(Array("x".utf8)))
     }
 
+    @Test("a leader whose disk fills up hands over if it can, and otherwise accepts commands")
+    func lowDisks() {
+        let group = RaftGroup(3)
+        group.elect(1)
+        for id in [2, 3] as [UInt64] { group[id].raft.isLowOnStorage = true }
+        group.tick(1, 2)
+        group.settle()
+        group[1].raft.isLowOnStorage = true
+        group.tick(1, 2)
+        group.propose(1, "x")
+        group.settle()
+        #expect(group.leader == RaftID(1))
+        #expect(group[2].applied.last?.content == .command(Array("x".utf8)))
+        group[3].raft.isLowOnStorage = false
+        group.tick(1, 2)
+        group.settle()
+        group.tick(1)
+        group.settle()
+        #expect(group.leader == RaftID(3))
+    }
+
     @Test("if all disks are full, members can still change, but commands are rejected")
     func fullDisks() {
         let group = RaftGroup(3)

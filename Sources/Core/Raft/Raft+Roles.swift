@@ -59,12 +59,12 @@ extension Raft {
     var isStalled: Bool { !rules.isPlain && writingTicks >= UInt64(rules.electionTicks) }
 
     /// Whether another node should lead; this one goes on if the others are no better.
-    var isUnfit: Bool { isStalled || isShort }
+    var isUnfit: Bool { isStalled || isShort || isLowOnStorage }
 
     /// A leader with a stalled disk hands over, and steps down later; one with a full disk only
     /// hands over.
     private mutating func watchDisk() {
-        if isShort, transferee == nil { transfer(to: nil) }
+        if isShort || isLowOnStorage, transferee == nil { transfer(to: nil) }
         if !isStalled { return }
         if writingTicks >= 2 * UInt64(rules.electionTicks) {
             stepDown()

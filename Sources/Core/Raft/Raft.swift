@@ -138,6 +138,8 @@ public struct Raft: ~Copyable, Engine, Sendable {
 
     /// Whether this node runs out of space for its log.
     var isShort = false
+    /// Whether the disk fills up: another member should lead, but proposals are still accepted.
+    package var isLowOnStorage = false
     /// The tick at which a newer snapshot was requested; nil when there is none to wait for.
     var snapshotWantedAt: UInt64?
     var ticks: UInt64 = 0

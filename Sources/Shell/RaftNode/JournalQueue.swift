@@ -36,7 +36,7 @@ enum JournalNews: Sendable {
     /// The snapshot is that of a newer build.
     case halted(at: LogIndex, MachineHalt)
     /// Space became short, or sufficient again.
-    case low(Bool)
+    case space(JournalSpace)
     /// The journal failed and writes nothing any more.
     case failed(JournalError)
 }

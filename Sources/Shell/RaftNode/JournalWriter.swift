@@ -38,7 +38,7 @@ struct JournalWriter: ~Copyable {
     private var going: [RaftID: Going] = [:]
     private var isIncomplete: Bool
     private var witnessedAt = Moment.zero
-    private var isLow = false
+    private var space = JournalSpace.enough
     private var isBusyPreparing = true
 
     init(
@@ -76,6 +76,7 @@ struct JournalWriter: ~Copyable {
                 try compactOn()
                 // A journal that is never idle prepares its spare segments here.
                 if journal.isShortOfSpares { _ = try journal.prepare() }
+                reportSpace()
             } catch {
                 taking?.cancel()
                 send(.failed(error))
@@ -105,11 +106,14 @@ struct JournalWriter: ~Copyable {
             try journal.witness()
         }
         if isBusyPreparing { isBusyPreparing = try journal.prepare() }
-        if journal.isLow != isLow {
-            isLow = journal.isLow
-            send(.low(isLow))
-        }
+        reportSpace()
         return isBusyPreparing
+    }
+
+    private mutating func reportSpace() {
+        if journal.space == space { return }
+        space = journal.space
+        send(.space(space))
     }
 
     /// Executes all waiting work in order; false after a `stop`.

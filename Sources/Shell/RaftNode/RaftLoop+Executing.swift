@@ -1,4 +1,5 @@
 import Base
+import Journal
 import LinuxSystem
 import Raft
 import RaftWire
@@ -138,9 +139,10 @@ extension RaftLoop {
         case .halted(let index, let halt):
             failure = .halted(at: index, halt)
             isStopping = true
-        case .low(let isLow):
-            status.isShortOfSpace = isLow
-            raft.handle(.storageIsShort(isLow), at: now)
+        case .space(let space):
+            status.space = space
+            raft.isLowOnStorage = space >= .low
+            raft.handle(.storageIsShort(space == .exhausted), at: now)
         case .failed(let error):
             failure = .journal(error)
             raft.handle(.storageFailed, at: now)

@@ -82,8 +82,8 @@ package struct RaftNodeStatus: Hashable, Sendable {
     package var faults: [RaftID: PeerFault] = [:]
     /// What this node last reported of members while it led.
     package var news: [RaftID: MemberNews] = [:]
-    /// Whether the disk has no space for more of the log.
-    package var isShortOfSpace = false
+    /// The room on the disk for more of the log.
+    package var space = JournalSpace.enough
     /// Why the node stopped.
     package var failure: RaftNodeError?
     package var counts = RaftNodeCounts()

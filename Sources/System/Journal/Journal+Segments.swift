@@ -14,7 +14,8 @@ extension Journal where Disk: ~Copyable {
             isLow = free < settings.lowBytes
             let needed = spares.count < settings.spares ? settings.segmentBytes : 0
             if needed > 0 {
-                guard free > needed else { return giveUpPreparing() }
+                lacksSpare = free <= needed
+                if lacksSpare { return giveUpPreparing() }
             } else if hasReserve || settings.reserveBytes == 0
                 || free < settings.lowBytes + settings.reserveBytes
             {
@@ -23,16 +24,26 @@ extension Journal where Disk: ~Copyable {
             let isFull = try roomy { (journal) throws(SystemError) in
                 try journal.beginPreparing(isSpare: needed > 0)
             }
+            if isFull, needed > 0 { lacksSpare = true }
             return isFull ? giveUpPreparing() : true
         }
         let isFull = try roomy { (journal) throws(SystemError) in try journal.goOnPreparing() }
+        if isFull, preparing?.spare != nil { lacksSpare = true }
         return isFull ? giveUpPreparing() : true
+    }
+
+    /// The room for further entries, as the last `prepare` or write has found it.
+    package var space: JournalSpace {
+        if lacksSpare, spares.count < settings.spares {
+            return spares.isEmpty ? .exhausted : .scarce
+        }
+        return isLow ? .low : .enough
     }
 
     /// No spare segment is left, so the next one would delay a batch: `prepare` should be called
     /// even if the journal is not idle.
     package var isShortOfSpares: Bool {
-        spares.isEmpty && settings.spares > 0 && !isLow && !report.isDamaged
+        spares.isEmpty && settings.spares > 0 && !lacksSpare && !report.isDamaged
     }
 
     /// Runs a step that needs space; returns true when the disk is full.

@@ -66,9 +66,10 @@ package struct Journal<Disk: JournalDisk & ~Copyable>: ~Copyable {
     /// The state of the journal when it was opened.
     package internal(set) var report: JournalReport
     var highestTerm: UInt64
-    /// Whether disk space is low: the owner should refuse proposals, take a snapshot and delete
-    /// segments.
+    /// Whether disk space is low: the owner should take a snapshot and delete segments.
     package internal(set) var isLow = false
+    /// Whether the last attempt to prepare a spare segment found no space.
+    var lacksSpare = false
     /// Whether a call failed; see above.
     package internal(set) var isPoisoned = false
 

@@ -9,7 +9,7 @@ package struct JournalSettings: Hashable, Sendable {
     /// Size of a file that is deleted when the disk is full, so that a snapshot can still be
     /// written.
     package var reserveBytes = 64 << 20
-    /// With less free space than this, the owner should refuse proposals.
+    /// With less free space than this, another member should lead.
     package var lowBytes = 256 << 20
     /// Number of snapshots that are kept.
     package var snapshots = 2

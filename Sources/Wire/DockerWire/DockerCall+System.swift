@@ -124,8 +124,9 @@ extension DockerCall {
 
     private var warnings: [String] {
         let problem = node.taskProblem == "" ? node.machine.engineProblem : node.taskProblem
+        let others = node.networkWarnings + (node.diskProblem == "" ? [] : [node.diskProblem])
         return (problem == "" ? [] : ["WARNING: This node runs no tasks: \(problem)"])
-            + node.networkWarnings.map { "WARNING: \($0)" } + managerWarnings
+            + others.map { "WARNING: \($0)" } + managerWarnings
     }
 
     private var managerWarnings: [String] {

@@ -57,6 +57,8 @@ package struct DockerNode: Sendable {
     package var taskProblem = ""
     /// Faults of the node's networks that do not keep tasks from running.
     package var networkWarnings: [String] = []
+    /// Why this manager has little room for its Raft log; empty if it has enough.
+    package var diskProblem = ""
     package var id: NodeID?
     /// The address that other nodes use for this one, without a port.
     package var address = ""

@@ -3,6 +3,7 @@ import DockerWire
 import HTTPAPI
 import HTTPClient
 import JSONWire
+import Journal
 import LinuxSystem
 import Logging
 import Manager
@@ -71,6 +72,12 @@ struct DockerRoutes: Sendable {
         switch answer {
         case .reply(let reply): return whole(reply)
         case .propose(let commands, let reply):
+            // The rest of the log is kept for removals, and for the ends of their tasks.
+            if let manager, manager.isLeading, manager.raft.status.space >= .scarce,
+                docker.method != "DELETE"
+            {
+                return whole(.failure(DockerFault(507, node.diskProblem)))
+            }
             return whole(await propose(commands, to: manager, reply))
         case .order(let order): return whole(await swarm.execute(order))
         case .logs(let request): return swarm.logs(request)
@@ -119,6 +126,9 @@ struct DockerRoutes: Sendable {
             return reply(results.outcomes(count: commands.count))
         } catch RaftNodeError.refused(.tooLarge(let bytes, let limit)) {
             return .failure(DockerFault(400, "the spec has \(bytes) bytes; the limit is \(limit)"))
+        } catch RaftNodeError.refused(.noStorage) {
+            let advice = "free space in its state directory"
+            return .failure(DockerFault(507, "the leader's disk is full; \(advice)"))
         } catch {
             return .failure(.noLeader)
         }

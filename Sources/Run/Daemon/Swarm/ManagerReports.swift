@@ -1,4 +1,5 @@
 import Base
+import Journal
 import Logging
 import Node
 import Raft
@@ -17,11 +18,21 @@ struct ManagerReports {
 }
 
 extension SwarmManager {
+    /// What the operator should know about the room for the Raft log; nil if there is enough.
+    var diskProblem: String? {
+        let advice = "free space in the state directory"
+        return switch raft.status.space {
+        case .enough: nil
+        case .low: "this manager's disk is nearly full, so it leads only if no other can; \(advice)"
+        case .scarce: "this manager's disk is full, so it accepts only removals; \(advice)"
+        case .exhausted: "this manager's disk is full, and its Raft log too; \(advice)"
+        }
+    }
+
     fileprivate var news: [String] {
         let status = raft.status
         return (problem.map { [$0] } ?? [])
-            + (status.isShortOfSpace
-                ? ["no space left for the Raft log; free space in the state directory"] : [])
+            + (diskProblem.map { [$0] } ?? [])
             + status.advice(in: log.consensus)
             + status.faults.compactMap { id, fault in
                 // `docker node ls` shows managers that are off.

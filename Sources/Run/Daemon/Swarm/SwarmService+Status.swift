@@ -45,6 +45,7 @@ extension SwarmService {
             report.problems.append("this node cannot run tasks: \(node.taskProblem)")
         }
         report.problems += node.networkWarnings
+        if node.diskProblem != "" { report.problems.append(node.diskProblem) }
         switch node.membership {
         case .inactive: return
         case .pending(let why):

@@ -84,6 +84,7 @@ final class SwarmService: Sendable {
             node.networkWarnings = networks?.plane.warnings.map { "\($0)" } ?? []
             node.networkWarnings += networks?.tasks.relay.problems ?? []
             node.networkWarnings += networks?.paths.problems ?? []
+            node.diskProblem = status.manager?.diskProblem ?? ""
         }
         switch status.phase {
         case .inactive: break
