@@ -67,6 +67,17 @@ struct NodeTests {
             #expect(back.status.counts.snapshotsReceived >= 1)
             let states = [try group.read(at: back).get(), try group.read(at: leader).get()]
             #expect(states[0] == states[1])
+            let isClosed = group.wait {
+                let files = FileManager.default
+                let open = (try? files.contentsOfDirectory(atPath: "/proc/self/fd")) ?? []
+                return !open.contains { number in
+                    let path = try? files.destinationOfSymbolicLink(
+                        atPath: "/proc/self/fd/\(number)"
+                    )
+                    return path?.hasPrefix(folder) == true && path?.contains(".snap") == true
+                }
+            }
+            #expect(isClosed)
             // The snapshot is also on its disk.
             group.stop(away)
             let again = try group.start(away)

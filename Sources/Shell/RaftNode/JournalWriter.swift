@@ -22,7 +22,11 @@ struct JournalWriter: ~Copyable {
         /// The offset at which `rest` begins.
         var offset: UInt64 = 0
         var rest: [UInt8] = []
+        var readAt = Moment.zero
     }
+
+    /// The time after which a snapshot is closed if its receiver asks for no more.
+    private static let sendingMilliseconds: UInt64 = 60_000
 
     private var journal: Journal<DirectoryDisk>
     private let poller: Poller
@@ -78,17 +82,22 @@ struct JournalWriter: ~Copyable {
                 if journal.isShortOfSpares { _ = try journal.prepare() }
                 reportSpace()
             } catch {
-                taking?.cancel()
+                cancelSnapshots()
                 send(.failed(error))
                 return
             }
         }
-        taking?.cancel()
+        cancelSnapshots()
         do throws(JournalError) {
             try journal.close()
         } catch {
             inbox.post(.journal(.failed(error)))
         }
+    }
+
+    private mutating func cancelSnapshots() {
+        taking?.cancel()
+        for peer in going.keys { stopSending(to: peer) }
     }
 
     private func send(_ news: JournalNews) { inbox.post(.journal(news)) }
@@ -104,6 +113,10 @@ struct JournalWriter: ~Copyable {
             witnessedAt = now
             isBusyPreparing = true
             try journal.witness()
+            for (peer, reading) in going
+            where now.milliseconds(since: reading.readAt) > Self.sendingMilliseconds {
+                stopSending(to: peer)
+            }
         }
         if isBusyPreparing { isBusyPreparing = try journal.prepare() }
         reportSpace()
@@ -289,10 +302,11 @@ struct JournalWriter: ~Copyable {
             var reading: Going
             if let known = going[peer], known.mark == mark, known.offset <= offset {
                 reading = known
+                going[peer] = nil
             } else {
+                stopSending(to: peer)
                 reading = Going(mark: mark, reader: try journal.openSnapshot(JournalMark(mark)))
             }
-            going[peer] = nil
             var bytes: [UInt8] = []
             while bytes.count < count {
                 if reading.rest.isEmpty {
@@ -306,13 +320,19 @@ struct JournalWriter: ~Copyable {
                 bytes += reading.rest[skipped..<skipped + taken]
                 reading.offset += UInt64(skipped + taken)
                 reading.rest.removeFirst(skipped + taken)
-                if !bytes.isEmpty, reading.offset < offset { return nil }
             }
+            reading.readAt = Clock.now()
             going[peer] = reading
+            if reading.offset >= mark.bytes { stopSending(to: peer) }
             return SnapshotChunk(id: mark.id, offset: offset, bytes: bytes)
         } catch {
             return nil
         }
+    }
+
+    /// Closes the snapshot that a member gets; an open file keeps its disk space after its removal.
+    private mutating func stopSending(to peer: RaftID) {
+        if let reading = going.removeValue(forKey: peer) { journal.close(reading.reader) }
     }
 }
 

@@ -136,6 +136,9 @@ extension Journal where Disk: ~Copyable {
         return plain
     }
 
+    /// Closes a snapshot that was not read to its end.
+    package func close(_ reader: consuming SnapshotReader) { disk.close(reader.file) }
+
     /// Sets how many snapshots are kept from the next `compact` on.
     package mutating func keep(snapshots: Int) { settings.snapshots = snapshots }
 
