@@ -19,6 +19,7 @@ struct SwarmSession: Sendable {
         engineFlags: [String] = [],
         as words: [String] = [],
         environment: [String: String] = [:],
+        stateDirectory: String? = nil,
         prepare: (LocalEngine) async throws -> Void = { _ in },
         _ body: (SwarmSession) async throws -> Void
     ) async throws {
@@ -36,7 +37,8 @@ struct SwarmSession: Sendable {
                     // The engine sees no file system that the daemon mounts after its start.
                     "RUNTIME_DIRECTORY": memory,
                 ].merging(environment) { $1 },
-                prefix: ["nsenter", "--net=/run/netns/\(engine.space)"] + words
+                prefix: ["nsenter", "--net=/run/netns/\(engine.space)"] + words,
+                stateDirectory: stateDirectory
             )
             try await withNode(start) { node in
                 let session = SwarmSession(engine: engine, node: node)
