@@ -31,7 +31,11 @@ struct ModelKernel: Equatable {
 
     struct Space: Equatable {
         var filter: Filter?
-        var devices: [String: Device] = [:]
+        var devices: [String: Device] = [:] {
+            didSet { shown = devices.mapValues(\.shown) }
+        }
+        /// Kept up to date, so that views share the storage of what has not changed.
+        private(set) var shown: [String: NetworkDevice] = [:]
         var routes: Set<Route> = []
         /// The route for answers that a rule picks.
         var answerRoute: Route?
@@ -62,7 +66,7 @@ struct ModelKernel: Equatable {
     }
 
     private func shown(_ place: OverlayPlace) -> [String: NetworkDevice] {
-        spaces[place]?.devices.mapValues(\.shown) ?? [:]
+        spaces[place]?.shown ?? [:]
     }
 
     // MARK: Containers and accidents

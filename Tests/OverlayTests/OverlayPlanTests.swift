@@ -24,7 +24,10 @@ struct OverlayPlanTests {
                 throw error
             }
             predicted.apply(operation)
-            if predicted != kernel.view { Issue.record("\(operation) was not predicted") }
+            let view = kernel.view
+            if predicted != view { Issue.record("\(operation) was not predicted") }
+            // Dictionaries with the same storage are compared at once.
+            predicted = view
         }
     }
 
