@@ -92,8 +92,11 @@ extension Dispatch {
     /// Asks a node once to renew a certificate that is for another role than the state's.
     mutating func compareRole(of node: NodeID) {
         guard let id = session(of: node), let link = links[id], !link.isRenewalWanted,
-            let role = state.find(node)?.value.role, role != link.peer?.role
+            let known = state.find(node)?.value
         else { return }
+        // A restored state may record a manager's certificate for a node that was demoted since.
+        let isOutdated = known.role == .worker && known.certificate.role == .manager
+        guard known.role != link.peer?.role || isOutdated else { return }
         links[id]?.isRenewalWanted = true
         put(.send(id, .renewCertificate))
     }
