@@ -32,7 +32,7 @@ KILLS ?= 2000
 DAEMONS ?= 50
 
 # The commit whose managers an upgrade begins with.
-FROM ?= dca917b1
+FROM ?= 0c62c6ad
 
 # The scenarios of `make test-machine`; all by default.
 SCENARIOS ?=
