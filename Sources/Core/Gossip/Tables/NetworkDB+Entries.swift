@@ -51,6 +51,10 @@ extension NetworkDB {
             residualSeconds: kind == .delete ? UInt32(rules.tombstoneKept / 1000) : 0
         )
         let until = kind == .delete ? now.advanced(milliseconds: rules.tombstoneKept) : nil
+        // Readers see no own entries, so the one of another node or run is gone for them.
+        if let known = networks[network]?.entries[entry], known.isVisible, known.owner != own {
+            notifyReader(known, of: network, known.value, nil)
+        }
         store(TableEntry(event, until: until, path: .own, at: now), in: network, at: now)
         queueBroadcast(event, at: now)
     }
@@ -284,7 +288,6 @@ extension NetworkDB {
             for entry in left.entries.entries(of: name)
             where !entry.isDeleted && entry.entry.table != .peers {
                 write(.delete, entry.entry, in: network, entry.value, at: now)
-                if entry.isVisible { notifyReader(entry, of: network, entry.value, nil) }
             }
         }
     }
