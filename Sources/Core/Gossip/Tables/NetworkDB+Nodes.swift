@@ -119,6 +119,8 @@ extension NetworkDB {
         }
         let address = alive.address.address.map { PeerAddress($0, port: alive.port) }
         if let address, let earlier = byAddress[address], earlier != node, isThere(earlier) {
+            // The news may be of a run that has ended. Then the other one refutes, and joins again.
+            if nodes[earlier]?.presence == .active { put(.superseded(earlier)) }
             takeLeave(of: earlier, at: now)
         }
     }
