@@ -49,7 +49,7 @@ struct SwarmGossipTests {
             try await two.gossip.setOwnPeer("b", on: SwarmMember.network, peer(3, of: two))
             #expect(await hears(one, [peer(3, of: two)]))
             #expect(await hears(two, [peer(2, of: one)]))
-            #expect(await first(three) == [:])
+            #expect(three.gossip.board.value == [:])
 
             // The first name on a network that the node is on for its containers.
             try await one.add("web", at: 2)
@@ -76,8 +76,8 @@ struct SwarmGossipTests {
     func followed() async throws {
         try await withSwarmMembers(3) { members in
             let (one, two, three) = (members[0], members[1], members[2])
-            let board = Watched<Backends?>(nil)
-            try await one.loop.perform { $0.follow(backends: board) }
+            let board = Watched<Backends>([:])
+            try await one.loop.perform { $0.followBackends(kept: [], board.publish) }
             try await one.enter(swarmKeys(), followed: ["shop"])
             try await two.enter(swarmKeys(), seeds: [one])
             try await three.enter(swarmKeys(), seeds: [one])
@@ -90,7 +90,7 @@ struct SwarmGossipTests {
                 backends.services = [address(9): own.map(address)]
                 backends.draining = Set(draining.map(address))
                 let wanted = backends
-                return await eventually { board.value?[SwarmMember.network] == wanted }
+                return await eventually { board.value[SwarmMember.network] == wanted }
             }
             #expect(await leads(to: [2, 3]))
             #expect(try await one.status().networkCount == 0)
@@ -125,9 +125,8 @@ struct SwarmGossipTests {
             try await one.gossip.setOwnPeer("a", on: SwarmMember.network, peer(1, of: one))
             #expect(await hears(one, all))
 
-            await one.gossip.end(isLeaving: false)
-            try await one.enter(swarmKeys(), seeds: [two])
-            #expect(await first(one)?[SwarmMember.network]?.count == all.count)
+            _ = try await one.restart(seeds: [two.address])
+            #expect(await first(one)?.count == all.count)
         }
     }
 
@@ -162,8 +161,11 @@ struct SwarmGossipTests {
             try await one.add("web1", at: 2, behind: 100)
             // Its only seed is no node, so it finds the other one only by being joined.
             let board = try await one.restart(seeds: [.v4(IPv4Address(127, 94, 7, 99))])
-            #expect(try await eventually { try await one.gossip.hasNames(of: [Self.id]) })
-            #expect(board.value == nil && one.gossip.board.value == nil)
+            let isAlone = await eventually {
+                await one.gossip.service?.reading()?.counts.tables?.networks.first?.isSynced == true
+            }
+            #expect(isAlone && board.value[Self.id]?.basis == .unknown)
+            #expect(one.gossip.board.value[Self.id] == nil)
 
             try await two.enter(swarmKeys(), seeds: [one])
             try await two.add("web2", at: 3, behind: 100)
@@ -187,22 +189,42 @@ struct SwarmGossipTests {
         }
     }
 
-    @Test("a network's first container does not postpone the audit")
-    func auditStays() async throws {
-        try await withSwarmMembers(1) { members in
-            let one = members[0]
+    @Test("clones that were in one swarm before take different ids, and then see each other")
+    func clones() async throws {
+        try await withSwarmMembers(2) { members in
+            let (one, two) = (members[0], members[1])
+            let files = members.map { "\($0.stateDirectory)/node.id" }
+            try Folder.text(files[0]).write(toFile: files[1], atomically: true, encoding: .utf8)
             try await one.enter(swarmKeys())
-            let due = try await one.loop.perform { $0.gossip.tableSync?.auditAt }
-            try await one.gossip.setOwnPeer("a", on: Self.id, peer(2, of: one))
             try await one.add("web", at: 2)
-            #expect(try await one.loop.perform { $0.gossip.tableSync?.auditAt } == due)
+            try await two.enter(swarmKeys(), seeds: [one])
+            try await two.add("db", at: 3)
+            #expect(try await one.sees(["db"]))
+            #expect(try await two.sees(["web"]))
+            #expect(Folder.text(files[0]) != Folder.text(files[1]))
         }
+    }
+
+    @Test("a gossip that has ended keeps no descriptor")
+    func released() async throws {
+        try await withSwarmMembers(1) { members in
+            let node = Weak(members[0].gossip.service?.node)
+            #expect(node.value != nil)
+            try await members[0].enter(swarmKeys())
+            #expect(await eventually { node.value == nil })
+        }
+    }
+
+    private struct Weak {
+        weak let value: GossipNode?
+
+        init(_ value: GossipNode?) { self.value = value }
     }
 
     private static let id = SwarmMember.network
 
-    private static func backends(_ board: Watched<Backends?>) -> [String] {
-        (board.value?[id]?.services[IPv4Address(10, 0, 1, 100)] ?? []).map { "\($0)" }.sorted()
+    private static func backends(_ board: Watched<Backends>) -> [String] {
+        (board.value[id]?.services[IPv4Address(10, 0, 1, 100)] ?? []).map { "\($0)" }.sorted()
     }
 
     @Test("keys are replaced one node after the other, and no news is lost")
@@ -300,15 +322,16 @@ struct SwarmGossipTests {
         )
     }
 
-    private func first(_ member: SwarmMember) async -> Peers? {
-        for await peers in member.gossip.peers() { if let peers { return peers } }
+    /// The first addresses that a node knows on the network.
+    private func first(_ member: SwarmMember) async -> [PeerRecord]? {
+        for await peers in member.gossip.peers() { if let known = peers[Self.id] { return known } }
         return nil
     }
 
     /// Waits until a node knows these containers on the network; nil: it is not on it.
     private func hears(_ member: SwarmMember, _ peers: [PeerRecord]?) async -> Bool {
         await eventually {
-            await first(member)?[SwarmMember.network].map { Set($0) } == peers.map { Set($0) }
+            member.gossip.board.value[Self.id].map { Set($0) } == peers.map { Set($0) }
         }
     }
 }

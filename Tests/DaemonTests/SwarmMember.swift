@@ -53,12 +53,12 @@ final class SwarmMember: Sendable {
     }
 
     /// Starts gossip again as a daemon with running containers does; returns its backends.
-    func restart(seeds: [IPAddress]) async throws -> Watched<Backends?> {
+    func restart(seeds: [IPAddress]) async throws -> Watched<Backends> {
         await gossip.end(isLeaving: false)
-        let board = Watched<Backends?>(nil)
+        let board = Watched<Backends>([:])
         try await loop.perform { state in
             state.endGossip()
-            state.follow(backends: board, isFresh: false)
+            state.followBackends(kept: [Self.network], board.publish)
         }
         var swarm = swarm(swarmKeys())
         swarm.seeds = seeds
@@ -67,7 +67,7 @@ final class SwarmMember: Sendable {
     }
 
     func hasAudited() async throws -> Bool {
-        try await loop.perform { state in state.gossip.tableSync?.hasAudited == true }
+        try await loop.perform { state in state.registry.discovery.counts.audits > 0 }
     }
 
     func swarm(

@@ -173,7 +173,7 @@ struct VirtualTables {
                 node.seen[change.network, default: [:]][change.entry] = change.value
             case .agreed: node.agreements += 1
             case .pushPull(let name): node.pushPulls.append(name)
-            case .synced: break
+            case .synced, .listing: break
             case .refused(_, let refusal): node.refusals.append(refusal)
             case .leaveMembership: node.hasLeft = true
             case .superseded(let name): node.superseded.append(name)

@@ -234,11 +234,11 @@ package struct Registry: ~Copyable {
 
     /// Restores services that had no tasks before a restart; services that have tasks now are
     /// unchanged.
-    package mutating func remember(_ services: [ServiceKey], at now: Moment) -> Effect {
+    package mutating func remember(_ empty: [ServiceKey], at now: Moment) -> Effect {
         let until = now.advanced(milliseconds: Self.emptyServiceMilliseconds)
         var effect = Effect()
         // Skip networks without an attachment: they have no clients.
-        for service in services {
+        for service in empty {
             guard let state = networks[service.network], state.served[service.name] == nil
             else { continue }
             keepEmpty(service, until: until, &effect)

@@ -171,6 +171,7 @@ package struct ActiveNode: ~Copyable {
         case .network(let input):
             if case .ended(.prepare, _) = input { lookSoon(at: now) }
             for log in network.handle(input, at: now) { outputs.append(.log(log)) }
+            for job in network.admissions(at: now) { outputs.append(.network(job)) }
             for (task, text) in network.notes(orders.assignment) {
                 work?.handle(.noted(task, problem: text), at: now)
             }

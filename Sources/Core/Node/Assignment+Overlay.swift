@@ -1,4 +1,5 @@
 package import Base
+import Names
 package import Overlay
 package import SwarmCore
 

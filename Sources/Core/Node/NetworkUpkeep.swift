@@ -1,6 +1,7 @@
 import Base
+package import Names
 package import Overlay
-import SwarmCore
+package import SwarmCore
 
 /// Keeps the node's gossip and its networks in the kernel as its orders say.
 ///
@@ -17,12 +18,16 @@ package struct NetworkUpkeep: Sendable {
         case update(NodePlan)
         /// Undo what other programs changed, in all namespaces or only in the node's.
         case repair(isWhole: Bool)
+        /// Let a container start that waits for its networks.
+        case admit(TaskID)
     }
 
     package enum Input: Sendable {
         /// What does not work after a job, or why it has failed.
         case ended(Job, Result<[OverlayProblem]?, NodeFault>)
         case backends(Backends)
+        /// A container waits for the services of the networks with these ids; `admit` follows.
+        case starting(TaskID, networks: [String])
         /// What does not work after a change from elsewhere, such as of other nodes' containers.
         case problems([OverlayProblem])
         /// The kernel says that a program has changed the node's firewall.
@@ -78,6 +83,7 @@ package struct NetworkUpkeep: Sendable {
     private var backends: (new: Backends?, known: Backends?, applied: Backends?) = (nil, nil, nil)
     /// Tasks that wait for this node's confirmation, and since when.
     private var leaving: [(task: LeavingTask, since: Moment)] = []
+    private var starting = StartingContainers()
     private var repairs = (
         whole: Moment.zero, isWholeDue: false, isHostDue: false, notBefore: Moment.zero
     )
@@ -97,7 +103,7 @@ package struct NetworkUpkeep: Sendable {
     var isSettled: Bool { !runsTasks || isReady || lanes.update.fault != nil }
 
     var nextWake: Moment {
-        min(lanes.gossip.nextWake, lanes.update.nextWake, lanes.repair.nextWake)
+        min(lanes.gossip.nextWake, lanes.update.nextWake, lanes.repair.nextWake, starting.nextWake)
     }
 
     mutating func noteOrders() {
@@ -115,7 +121,7 @@ package struct NetworkUpkeep: Sendable {
     // MARK: Jobs
 
     mutating func jobs(_ orders: NodeOrders, at now: Moment) -> [Job] {
-        var jobs: [Job] = []
+        var jobs = admissions(at: now)
         if lanes.gossip.takeTurn(at: now), let job = gossipJob(orders) {
             lanes.gossip.isBusy = true
             jobs.append(job)
@@ -134,6 +140,12 @@ package struct NetworkUpkeep: Sendable {
             jobs.append(job)
         }
         return jobs
+    }
+
+    /// The jobs for containers that may start now.
+    mutating func admissions(at now: Moment) -> [Job] {
+        starting.takeReady(newest: backends.new ?? [:], applied: backends.applied ?? [:], at: now)
+            .map { .admit($0) }
     }
 
     private func gossipJob(_ orders: NodeOrders) -> Job? {
@@ -169,6 +181,7 @@ package struct NetworkUpkeep: Sendable {
         case .backends(let new):
             backends.new = new
             lanes.update.wake()
+        case .starting(let task, let networks): starting.add(task, on: networks, at: now)
         case .reloaded: lanes.update.wake()
         case .hostChanged:
             repairs.isHostDue = true
@@ -193,6 +206,7 @@ package struct NetworkUpkeep: Sendable {
         case .repair:
             repairs.notBefore = now.advanced(milliseconds: Rules.hostPause)
             lanes.repair = free
+        case .admit: break
         }
         return []
     }
@@ -211,6 +225,7 @@ package struct NetworkUpkeep: Sendable {
         // The next change of the backends must not wait.
         case .update: lanes.update = Lane(due: min(lanes.update.due, failed.due))
         case .repair: lanes.repair = Lane(due: failed.due)
+        case .admit: return []
         }
         return note([OverlayProblem(.gateway, "\(fault)")])
     }

@@ -1,33 +1,7 @@
 package import Base
+package import Names
 package import Overlay
 package import SwarmCore
-
-/// The backends of virtual addresses, by the ids of the swarm's networks.
-package typealias Backends = [String: NetworkBackends]
-
-/// The backends of one network's virtual addresses.
-package struct NetworkBackends: Hashable, Sendable {
-    package var services: [IPv4Address: [IPv4Address]] = [:]
-    /// Addresses of tasks that are being stopped or whose node is suspected; connections to them
-    /// go on.
-    ///
-    /// An address that is neither here nor a backend any more is that of a task that has ended.
-    package var draining: Set<IPv4Address> = []
-
-    package init() {}
-
-    /// Whether a virtual address prefers the task with this address.
-    func leads(to address: IPv4Address) -> Bool {
-        // Unordered: any one will do.
-        !draining.contains(address) && services.values.contains { $0.contains(address) }
-    }
-
-    /// The addresses of all tasks that may have connections.
-    fileprivate var addresses: Set<IPv4Address> {
-        // Unordered: the result is a set.
-        draining.union(services.values.joined())
-    }
-}
 
 /// The tables of the node as a whole: managers say which addresses and ports there are, gossip
 /// which tasks are healthy.
@@ -35,6 +9,8 @@ package struct NodePlan: Hashable, Sendable {
     /// Where virtual addresses and published ports lead.
     package struct Balance: Hashable, Sendable {
         package var services: [OverlayID: [IPv4Address: [IPv4Address]]] = [:]
+        /// The networks on which the kernel keeps the backends that it has.
+        package var unknown: Set<OverlayID> = []
         package var ports: [NodePort: [IPv4Address]] = [:]
         package var limits: [UInt16: [CIDR]] = [:]
         /// The addresses whose tasks have ended since the last plan.
@@ -60,7 +36,9 @@ package struct NodePlan: Hashable, Sendable {
         balance.dead = Self.dead(from: old, to: backends)
         // Unordered: the result is a dictionary.
         for (network, new) in backends {
-            if let id = OverlayID(network) { balance.services[id] = new.services }
+            guard let id = OverlayID(network) else { continue }
+            balance.services[id] = new.services
+            if new.basis == .unknown { balance.unknown.insert(id) }
         }
         self.balance = balance
     }
@@ -71,8 +49,10 @@ package struct NodePlan: Hashable, Sendable {
         var dead: [OverlayID: Set<IPv4Address>] = [:]
         // Unordered: the result is a dictionary.
         for (network, before) in old {
-            guard let id = OverlayID(network), before != new[network] else { continue }
-            let gone = before.addresses.subtracting(new[network]?.addresses ?? [])
+            guard let id = OverlayID(network), before != new[network],
+                new[network]?.basis != .unknown
+            else { continue }
+            let gone = before.taskAddresses.subtracting(new[network]?.taskAddresses ?? [])
             if !gone.isEmpty { dead[id] = gone }
         }
         return dead

@@ -116,7 +116,8 @@ extension OverlayPlan {
             return wanted.role.ways + [.loadBalance(empty)]
                 + (change.isEmpty ? [] : [.changeBalance(change, to: wanted)])
         }
-        if tables.services == nil {
+        let isUnknown = container.legs.contains { tables.unknownServices.contains($0.network) }
+        if tables.services == nil || isUnknown {
             // A new leg needs its ways now: once the services are known, no leg is missing.
             return missing > 0 && shown?.role == wanted.role ? wanted.role.ways : []
         }

@@ -17,6 +17,8 @@ package struct OverlayTables: Hashable, Sendable {
     ///
     /// Nil while a daemon that starts again does not know them; containers keep what they have.
     package var services: [OverlayID: [IPv4Address: [IPv4Address]]]?
+    /// The networks whose services are not known yet; their containers keep what they have too.
+    package var unknownServices: Set<OverlayID> = []
     /// The containers behind broken paths, by networks.
     package var avoided: [OverlayID: Set<IPv4Address>] = [:]
     /// Nil while the node does not answer published ports.

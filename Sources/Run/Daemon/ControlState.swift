@@ -124,10 +124,13 @@ struct ControlState: ~Copyable {
     }
 
     private mutating func show(_ effect: Effect) {
+        publish(effect)
+        tell(.applied(effect))
+    }
+
+    /// Lets queries and waiting requests see a change.
+    mutating func publish(_ effect: Effect) {
         publication.publish(effect, of: registry, keeper, to: server)
-        gossip.tableSync?.announce(effect, registry)
-        if !effect.ownEndpoints.isEmpty { gossip.hasOwnChange = true }
-        balance(effect.networks)
         showHandmade(effect.networks)
         waiters.notify()
     }
@@ -238,11 +241,10 @@ struct ControlState: ~Copyable {
     // MARK: Time
 
     mutating func nextWake(at now: Moment) -> Moment? {
-        let hasWork = saved.isBeingRewritten || gossip.tableSync?.hasBacklog == true
+        let hasWork = saved.isBeingRewritten
         let moments = [
             hasWork ? now : nil, registry.nextWake(), keeper.nextWake?.moment, waiters.nextWake,
-            host.upstreams.due, awaited.nextWake, gossip.tableSync?.auditAt,
-            gossip.returning.nextWake, saved.nextCatchUp,
+            host.upstreams.due, awaited.nextWake, gossip.tables.nextWake, saved.nextCatchUp,
         ]
         return moments.compactMap { $0 }.min()
     }
@@ -259,16 +261,7 @@ struct ControlState: ~Copyable {
         runKeeper()
         if let due = host.upstreams.due, due <= now { rereadHostUpstreams() }
         if let due = awaited.nextWake, due <= now { lookForAddresses(at: now) }
-        if gossip.service?.isOverdue == true { followGossip() }
-        if let due = gossip.returning.nextWake, due <= now {
-            follow(registry.degrade(gossip.returning.takeDue(at: now)))
-        }
-        if gossip.tableSync?.hasBacklog == true,
-            let effect = gossip.tableSync?.continueNews(&registry)
-        {
-            if effect.isVisible { follow(effect) } else { balance([]) }
-        }
-        if let due = gossip.tableSync?.auditAt, due <= now { gossip.tableSync?.beginAudit() }
+        wakeGossip(at: now)
     }
 
     /// Takes the events of descriptors, by their tokens.
@@ -292,8 +285,7 @@ struct ControlState: ~Copyable {
     /// Closes everything; redirect rules of sandboxes stay for the next start.
     mutating func close() {
         waiters.resumeAll()
-        gossip.tableSync?.endWaiting(nil)
-        gossip.tableSync = nil
+        gossip.readers.endAudits(nil)
         server.stop(keepsReading: !host.store.isCertain)
         queryLog?.stop()
     }

@@ -10,19 +10,22 @@ extension DataPlane {
     /// are refused, and open ones stay with theirs. Attempts that a backend has not answered when it
     /// leaves reach another one. `dead`: backends whose node or process ended without a warning;
     /// all connections to them are forgotten, so that clients hear of it at once. Until the first
-    /// call, containers keep what an earlier daemon gave them.
+    /// call, and on the networks `unknown`, containers keep what an earlier daemon gave them.
     /// `ports`: the same for the ports that the mesh answers. `limits`: as in `OverlayTables`.
     ///
     /// Returns nil if other work goes on, such as that for a new container: then only what is in
     /// the packet filters has changed, and the rest follows that work.
     package func setServices(
         _ services: [OverlayID: [IPv4Address: [IPv4Address]]],
+        unknown: Set<OverlayID> = [],
         ports: [NodePort: [IPv4Address]] = [:],
         limits: [UInt16: [CIDR]] = [:],
         dead: [OverlayID: Set<IPv4Address>] = [:]
     ) async -> [OverlayProblem]? {
         let change = { @Sendable (state: inout State) in
-            state.tables.services = services
+            // The first call lets the node's own rules follow the containers again.
+            if state.tables.services == nil { state.isBalancing = false }
+            (state.tables.services, state.tables.unknownServices) = (services, unknown)
             // The node's own rules have to know other ports.
             if state.tables.ports.count != ports.count || state.tables.limits != limits
                 || !ports.keys.allSatisfy({ state.tables.ports[$0] != nil })

@@ -187,13 +187,6 @@ struct GossipDelegate: ~Copyable {
         }
     }
 
-    /// All stored entries of each network that this node is attached to.
-    var snapshots: [TableNews] {
-        lookAtTables { tables in
-            tables.attached.map { .snapshot($0, tables.entries(of: $0)) }
-        } ?? []
-    }
-
     private func lookAtTables<Result>(_ body: (borrowing NetworkDB) -> Result) -> Result? {
         switch tables {
         case .some(let tables): body(tables)

@@ -47,7 +47,6 @@ extension GossipLoop {
                 delegate.answer(question, outcome, at: now)
             case .tables(let inputs):
                 for input in inputs { delegate.handle(input, at: now) }
-            case .snapshot: for news in delegate.snapshots { inbox.note(news) }
             case .stop: isStopped = true
             }
         }

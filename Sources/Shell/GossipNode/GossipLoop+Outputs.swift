@@ -98,10 +98,7 @@ extension GossipLoop {
         case .agreed(let node): membership.handle(.agreed(node), at: now)
         case .superseded(let node): membership.handle(.superseded(node), at: now)
         case .pushPull(let node): membership.handle(.pushPull(node), at: now)
-        case .change(let change): inbox.note(.change(change))
-        case .synced(let network):
-            inbox.note(.synced(network, isAlone: membership.table.count(of: .alive) <= 1))
-        case .refused(let change, let refusal): inbox.note(.refused(change, refusal))
+        case .change, .synced, .refused, .listing: TableNews(output).map { inbox.note($0) }
         case .leaveMembership: membership.handle(.leave, at: now)
         case .restarting(let node):
             inbox.note(
@@ -123,22 +120,6 @@ extension GossipLoop {
         counters.add(.delegateMessages)
         if !delegate.receive(bytes, from: source, isStream: isStream, at: now) {
             counters.add(.delegateMessagesIgnored)
-        }
-    }
-}
-
-extension MembershipEvent {
-    /// The member that the event is about, if any.
-    fileprivate var node: NodeName? {
-        switch self {
-        case .joined(let node), .updated(let node), .suspected(let node), .cleared(let node),
-            .degraded(let node), .recovered(let node), .died(let node), .left(let node),
-            .reaped(let node), .datagramsLost(let node), .conflict(let node, _),
-            .restarting(let node):
-            node
-        case .incompatible, .joinFailed, .joinSucceeded, .joinRefused, .isolated, .reconnected,
-            .stalled:
-            nil
         }
     }
 }

@@ -113,14 +113,9 @@ package final class GossipNode: Sendable {
         inbox.post(.tables(inputs))
     }
 
-    /// Adds a snapshot of each network's entries to the table news.
-    package func askForSnapshots() {
-        inbox.post(.snapshot)
-    }
-
     /// Table events since the last call, oldest first.
     ///
-    /// `isLost`: some were dropped, so that the caller has to ask for snapshots.
+    /// `isLost`: some were dropped, so that the caller has to ask for listings.
     package func takeTableNews() -> (news: [TableNews], isLost: Bool) { inbox.takeTableNews() }
 
     /// The events since the last call, oldest first.

@@ -33,8 +33,6 @@ enum NodeCommand: Sendable {
     /// The result of a delegate's keyring operation.
     case keysAnswered(Serf.KeyQuestion, SerfKeyOutcome)
     case tables([NetworkDB.Input])
-    /// Add a snapshot of each network's entries to the table news.
-    case snapshot
     case stop
 
     /// Answers a waiting caller with an error.
@@ -45,8 +43,7 @@ enum NodeCommand: Sendable {
         case .leave(let reply), .restart(let reply), .forget(_, _, let reply):
             reply(.failure(error))
         case .keys(_, let reply): reply(.failure(error))
-        case .join, .resolved, .update, .queueBroadcast, .tags, .keysAnswered, .tables, .snapshot,
-            .stop:
+        case .join, .resolved, .update, .queueBroadcast, .tags, .keysAnswered, .tables, .stop:
             break
         }
     }
@@ -54,8 +51,8 @@ enum NodeCommand: Sendable {
 
 /// Requests to a node's thread, and its replies.
 ///
-/// Bounded: beyond `commandsMax` waiting commands, further ones are refused, except `stop` and
-/// resolved addresses. Beyond the limits of events, the oldest are dropped.
+/// Bounded: beyond `commandsMax` waiting commands, further ones are refused, except `stop`,
+/// resolved addresses and the node's own entries. Beyond the limits of events, the oldest are dropped.
 final class NodeInbox: Sendable {
     private struct State {
         var events: [GossipEvent] = []
@@ -85,6 +82,8 @@ final class NodeInbox: Sendable {
             switch command {
             // The engine waits for this answer, and there is at most one per seed.
             case .stop, .resolved: Int.max
+            // Nobody would repeat these, and they follow from changes that the node has made.
+            case .tables: Int.max
             default: limits.commandsMax
             }
         guard let refusal = commands.post(command, limit: limit) else { return }
@@ -143,7 +142,7 @@ final class NodeInbox: Sendable {
                 state.hasLostNews = true
                 return (false, true)
             }
-            // Changes are useless until the next snapshot, because earlier ones are missing.
+            // Changes are useless until the next listing, because earlier ones are missing.
             if state.hasLostNews, case .change = news { return (false, false) }
             state.tableNews.append(news)
             return (isFirst, false)
@@ -152,8 +151,8 @@ final class NodeInbox: Sendable {
         if isFirst { onEvents() }
     }
 
-    /// Table events since the last call, oldest first; `isLost`: some were dropped, so a snapshot
-    /// is needed.
+    /// Table events since the last call, oldest first; `isLost`: some were dropped, so listings
+    /// are needed.
     func takeTableNews() -> (news: [TableNews], isLost: Bool) {
         state.withLock { state in
             defer {

@@ -117,14 +117,3 @@ package struct TableReport: Hashable, Sendable {
     /// Entries that wait until their owner is attached.
     package let parked: Int
 }
-
-/// A table event for subscribers, in order.
-package enum TableNews: Hashable, Sendable {
-    case change(NetworkDB.Change)
-    /// This node has the network's table, as far as other nodes had it; `isAlone`: there are none.
-    case synced(NetworkID, isAlone: Bool)
-    /// An own change was refused.
-    case refused(NetworkDB.OwnChange, NetworkDB.Refusal)
-    /// All stored entries of a network at this point, including deletions and hidden ones.
-    case snapshot(NetworkID, [TableEntry])
-}

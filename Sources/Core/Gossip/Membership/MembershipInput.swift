@@ -136,3 +136,19 @@ package enum MembershipEvent: Hashable, Sendable {
     /// This node was stalled for this many milliseconds.
     case stalled(UInt64)
 }
+
+extension MembershipEvent {
+    /// The member that the event is about, if any.
+    package var node: NodeName? {
+        switch self {
+        case .joined(let node), .updated(let node), .suspected(let node), .cleared(let node),
+            .degraded(let node), .recovered(let node), .died(let node), .left(let node),
+            .reaped(let node), .datagramsLost(let node), .conflict(let node, _),
+            .restarting(let node):
+            node
+        case .incompatible, .joinFailed, .joinSucceeded, .joinRefused, .isolated, .reconnected,
+            .stalled:
+            nil
+        }
+    }
+}

@@ -160,7 +160,8 @@ extension NetworkDB {
         networks[id]?.isAlone = wasAlone
         networks[id]?.joining = nil
         networks[id]?.isSynced = true
-        put(.synced(id))
+        networks[id]?.hadMembers = !active.isEmpty
+        put(.synced(id, progress(of: id)))
         if identity != nil, rules.extensions.contains(.previousRun) {
             handovers.append((id, now.advanced(milliseconds: 2 * rules.recent)))
         }

@@ -164,6 +164,8 @@ extension NetworkDB {
         case detach(NetworkID)
         /// Request the tables of networks on which this node was alone; `synced` follows for each.
         case syncWhereAlone
+        /// Report all entries of a network; `listing` follows with this number.
+        case list(NetworkID, number: UInt64)
         /// Changes to this node's entries, in networks that it is attached to.
         case change([OwnChange])
         /// Announce that this node leaves; `leaveMembership` follows.
@@ -218,7 +220,8 @@ extension NetworkDB {
         /// Exchange member tables with that node.
         case pushPull(NodeName)
         /// This node has the network's table, as far as other nodes had it.
-        case synced(NetworkID)
+        case synced(NetworkID, TableProgress)
+        case listing(TableListing)
         /// An own change was refused.
         case refused(OwnChange, Refusal)
         /// The leave was broadcast; membership may leave now.

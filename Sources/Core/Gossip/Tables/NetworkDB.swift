@@ -147,6 +147,7 @@ package struct NetworkDB: ~Copyable, Engine {
         case .attach(let network): attach(to: network, at: now)
         case .detach(let network): detach(from: network, at: now)
         case .syncWhereAlone: askWhereAlone(at: now)
+        case .list(let network, let number): list(network, number: number)
         case .change(let changes): for change in changes { make(change, at: now) }
         case .leave: leave(at: now)
         case .membershipLeft: endMembership(at: now)

@@ -7,7 +7,7 @@ extension Reports {
     static func network(_ name: DomainName, _ state: borrowing ControlState) -> NetworkDetails? {
         guard let network = state.registry.networks[name] else { return nil }
         var details = NetworkDetails(name: "\(name)")
-        details.id = state.gossip.swarm.names[name].map { "\($0)" }
+        details.id = state.gossip.tables.swarm.names[name].map { "\($0)" }
         details.subnets = network.subnets.map { "\($0)" }
         details.sandboxes = state.registry.sandboxes.values
             .filter { $0.networks.contains(name) }.map(\.name).sorted()

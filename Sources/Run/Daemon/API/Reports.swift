@@ -47,7 +47,7 @@ enum Reports {
             list.append("state directory: \(error); free space there, or check its disk")
         }
         list += state.gossip.problems
-        list += state.gossip.tableSync?.problems ?? []
+        list += state.gossip.tables.problems
         list += state.configuration.notYetBuilt
         return list
     }

@@ -1,52 +1,46 @@
 import Base
+import Gossip
+import GossipNode
 import HTTPAPI
 import LinuxSystem
+import Logging
 import Names
 
-/// The control thread's part in the gossip cluster.
+/// The control thread's part in the gossip cluster: it drives the engine `TableSync`.
 extension ControlState {
     /// Begins to announce this node's endpoints, and to take those of other nodes.
-    mutating func begin(_ service: GossipService, _ board: Watched<Peers?>) {
+    mutating func begin(_ service: GossipService) {
         gossip.plane = .serving
         gossip.service = service
         gossip.problems = service.problems
-        if service.hasTables {
-            var tables = TableSync(service, board: board, logger: logger, at: Clock.now())
-            tables.announceAll(of: registry, gossip.swarm)
-            gossip.tableSync = tables
-        }
+        if let run = service.run { tell(.began(run)) }
         // Events that came before this are reported only once they are taken.
         followGossip()
     }
 
     /// Ends the exchange with a gossip cluster: the names of its other nodes leave the answers.
     mutating func endGossip() {
-        gossip.tableSync?.endWaiting(nil)
-        gossip.tableSync = nil
         gossip.service = nil
         gossip.plane = .off
         gossip.problems = []
-        gossip.returning = ReturningNodes()
-        let now = Clock.now()
-        var effect = registry.degrade(
-            registry.discovery.degradedOwners.sorted().map { ($0, false) }
-        )
-        for network in registry.networks.keys.sorted() {
-            effect.merge(registry.settle(network, [], at: now).effect)
-        }
-        follow(effect)
+        tell(.ended)
     }
 
     /// Changes what the swarm adds to the gossip tables, and announces it.
     mutating func change(_ edit: (inout SwarmTables) -> Void) {
-        let old = gossip.swarm.names
-        edit(&gossip.swarm)
-        let swarm = gossip.swarm
-        gossip.tableSync?.follow(swarm, registry)
-        let renamed = Set(old.keys).union(swarm.names.keys).filter { old[$0] != swarm.names[$0] }
-        if renamed.isEmpty { return }
-        balance(renamed)
-        showHandmade(renamed)
+        var swarm = gossip.tables.swarm
+        let old = swarm.names
+        edit(&swarm)
+        tell(.swarm(swarm))
+        if old != swarm.names { showHandmade(Set(old.keys).union(swarm.names.keys)) }
+    }
+
+    /// Passes each change of the backends to `reader`.
+    ///
+    /// `kept`: the networks in which the kernel has backends from before the daemon's start.
+    mutating func followBackends(kept: [String], _ reader: @escaping (Backends) -> Void) {
+        gossip.readers.backends = reader
+        tell(.balance(kept: Set(kept.map { NetworkID($0) })))
     }
 
     /// Forgets the swarm's networks.
@@ -59,22 +53,13 @@ extension ControlState {
     /// Takes the events of the gossip cluster.
     mutating func followGossip() {
         guard let service = gossip.service else { return }
-        let events = service.follow()
-        if events.hasNewMember { gossip.tableSync?.noteNewMember() }
-        var effect = Effect()
-        if !events.degradations.isEmpty {
-            let changes = events.degradations
-            effect.merge(
-                registry.degrade(
-                    service.isOfSwarm
-                        ? gossip.returning.follow(changes, at: Clock.now()) : changes
-                )
-            )
-        }
-        if let news = gossip.tableSync?.takeNews(&registry) { effect.merge(news) }
-        if effect.isVisible { follow(effect) } else { balance([]) }
+        let members = service.follow()
+        let hasMembers = !members.news.isEmpty || members.isLost
+        if hasMembers { tell(.members(members.news, isLost: members.isLost)) }
+        let tables = service.node.takeTableNews()
+        tell(.news(tables.news, isLost: tables.isLost))
         let problems = service.problems
-        if events.isNews || gossip.problems != problems {
+        if hasMembers || gossip.problems != problems {
             gossip.problems = problems
             waiters.notify()
         }
@@ -84,10 +69,40 @@ extension ControlState {
     ///
     /// `done`: receives the number of differences; nil when the tables cannot be read.
     mutating func audit(done: @escaping @Sendable (Int?) -> Void) {
-        if gossip.tableSync == nil {
-            done(nil)
-        } else {
-            gossip.tableSync?.beginAudit(isComplete: true, done: done)
+        gossip.readers.audits.append(done)
+        tell(.audit)
+    }
+
+    mutating func tell(_ input: TableSync.Input) {
+        gossip.tables.handle(input, &registry, at: Clock.now())
+        runTables()
+    }
+
+    mutating func wakeGossip(at now: Moment) {
+        if gossip.service?.isOverdue == true { followGossip() }
+        gossip.tables.wake(&registry, at: now)
+        runTables()
+    }
+
+    private mutating func runTables() {
+        while let output = gossip.tables.next() {
+            switch output {
+            case .tables(let inputs): gossip.service?.node.change(inputs)
+            case .names(let effect): publish(effect)
+            case .peers(let peers): gossip.readers.peers(peers)
+            case .backends(let backends): gossip.readers.backends(backends)
+            case .audited(let differences): gossip.readers.endAudits(differences)
+            case .replaceIdentity: gossip.readers.replaceIdentity()
+            case .warning(let text, let details):
+                logger.warning("\(text)", metadata: details.mapValues { .string($0) })
+            }
         }
+    }
+}
+
+extension GossipState.Readers {
+    mutating func endAudits(_ differences: Int?) {
+        for waiter in audits { waiter(differences) }
+        audits = []
     }
 }

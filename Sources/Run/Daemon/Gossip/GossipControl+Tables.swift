@@ -53,16 +53,7 @@ extension GossipControl {
 
     /// The containers' addresses on other nodes now and after each change, by the ids of this
     /// node's networks.
-    ///
-    /// Nil after a start of the daemon, until all are known: what the kernel knows should stay.
-    nonisolated func peers() -> AsyncStream<Peers?> { board.values() }
-
-    /// Whether the names of other nodes have arrived for all of these networks.
-    nonisolated func hasNames(of networks: [String]) async throws -> Bool {
-        try await loop.perform { state in
-            networks.allSatisfy { state.gossip.tableSync?.hasNames(of: NetworkID($0)) ?? true }
-        }
-    }
+    nonisolated func peers() -> AsyncStream<Peers> { board.values() }
 
     /// Whether to announce the endpoints of the swarm's networks as disabled, because managers may
     /// have replaced their tasks; afterwards they are as before.

@@ -13,8 +13,11 @@ import Synchronization
 /// A member of a swarm calls `enter` before it adds sandboxes and endpoints of tasks, and again with
 /// each change of keys or managers.
 actor GossipControl {
+    /// The members through which a node with a new id joins again.
+    private static let seedsMax = 8
+
     nonisolated let loop: ControlLoop
-    nonisolated let board = Watched<Peers?>(nil)
+    nonisolated let board = Watched<Peers>([:])
     private let logger: Logger
     nonisolated private let running = Mutex<GossipService?>(nil)
     /// The swarm whose gossip runs.
@@ -57,7 +60,7 @@ actor GossipControl {
             try await control.stop()
             control.swarm = nil
             try await control.loop.perform { state in
-                state.gossip.backends = nil
+                state.gossip.readers.backends = { _ in }
                 state.forgetSwarm()
             }
             await control.restore()
@@ -148,25 +151,54 @@ actor GossipControl {
         }
     }
 
+    /// Starts gossip again under a new id, and joins the members that it had.
+    private func replaceIdentity(of old: GossipService) async {
+        do {
+            try await inTurn { control in
+                guard control.service === old else { return }
+                let directory = try await control.loop.perform { $0.configuration.stateDirectory }
+                try GossipFiles(directory: directory).replaceID()
+                control.logger.warning(
+                    "gossip: another machine had this node's id; it has a new one"
+                )
+                let members = try await GossipNode.answer { old.node.members($0) }
+                if let swarm = control.swarm.take() {
+                    try await control.follow(swarm)
+                } else {
+                    try await control.stop()
+                    await control.restore()
+                }
+                let others = members.filter { !$0.isOwn }.compactMap(\.address)
+                control.service?.seek(others.prefix(Self.seedsMax).map { .address($0) })
+            }
+        } catch {
+            logger.warning("gossip: cannot replace the node's id", metadata: ["why": "\(error)"])
+        }
+    }
+
     /// Gives the swarm's networks their ids, and attaches the node to those that it needs.
     private func use(_ swarm: SwarmGossip) async throws {
-        try await change { $0.tunnel = swarm.tunnel }
+        try await change { $0.tunnel = swarm.tunnel ?? swarm.address }
         try await name(swarm.networks)
         let followed = Set(swarm.followed.compactMap { try? DomainName($0) })
         try await loop.perform { state in state.follow(state.registry.follow(swarm: followed)) }
     }
 
     private func start(_ plan: GossipPlan, _ configuration: Configuration) async throws {
-        let late = Late<GossipService>()
         let service = try GossipService(
             plan,
             stateDirectory: configuration.stateDirectory,
             logger: logger
-        ) { [loop] in late.follow(on: loop) }
-        late.set(service)
+        ) { [loop] in (try? loop.later { state in state.followGossip() }) != nil }
         for warning in plan.warnings { logger.warning("\(warning)") }
         running.withLock { $0 = service }
-        try await loop.perform { [board] state in state.begin(service, board) }
+        try await loop.perform { [board, weak self] state in
+            state.gossip.readers.peers = board.publish
+            state.gossip.readers.replaceIdentity = { [weak self] in
+                Task { await self?.replaceIdentity(of: service) }
+            }
+            state.begin(service)
+        }
     }
 
     /// Leaves the cluster and forgets the names of its other nodes.
@@ -174,7 +206,6 @@ actor GossipControl {
         let service = running.withLock { $0.take() }
         await service?.end(isLeaving: true)
         try await loop.perform { state in state.endGossip() }
-        board.publish(nil)
     }
 
     private func fail(_ problem: String) async {
@@ -183,18 +214,6 @@ actor GossipControl {
         try? await loop.perform { state in
             state.gossip.plane = .failed
             state.gossip.problems = [problem]
-        }
-    }
-}
-
-extension Late<GossipService> {
-    /// Processes the events on the control thread, or marks them as overdue if its inbox is full.
-    fileprivate func follow(on loop: ControlLoop) {
-        guard let service = value else { return }
-        do throws(ControlLoop.Refusal) {
-            try loop.later { state in state.followGossip() }
-        } catch {
-            service.putOff()
         }
     }
 }

@@ -4,6 +4,7 @@ import Gossip
 import GossipNode
 import GossipWire
 import LinuxSystem
+import Names
 import Node
 
 /// Settings of this node's gossip, derived from its configuration and state directory.
@@ -139,6 +140,17 @@ struct GossipPlan {
                 "gossip.join and gossip.keys are not used while this node is in a swarm; remove them"
             )
         }
+    }
+
+    /// For the engine that reads the tables; nil without tables.
+    var run: TableSync.Run? {
+        guard hasTables else { return nil }
+        return TableSync.Run(
+            own: settings.name,
+            meta: settings.meta,
+            isOfSwarm: isOfSwarm,
+            expectsOthers: isReturning && !(join + earlierMembers).isEmpty
+        )
     }
 
     private static func unusable(_ directory: String, _ error: any Error) -> StartupError {

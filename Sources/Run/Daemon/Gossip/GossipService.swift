@@ -5,6 +5,7 @@ import GossipWire
 import HTTPAPI
 import LinuxSystem
 import Logging
+import Names
 import Synchronization
 
 /// The gossip service of a daemon: its node, its files and its pending requests.
@@ -16,22 +17,18 @@ final class GossipService: Sendable {
     static let joinSeconds: Int64 = 12
     /// Maximum time for announcing a leave or restart before the daemon ends.
     static let farewellSeconds: Int64 = 6
-    /// How long the tables keep the entries of a restarting node.
-    static let restartMilliseconds = NetworkDB.Rules().restartKept
 
     let node: GossipNode
     let keys: KeyringStore
     /// The name of this run of the node.
     let own: NodeName
-    /// Whether the members replicate endpoints in NetworkDB tables.
-    let hasTables: Bool
     /// Whether it is the gossip of a swarm, which decides about members and keys.
     let isOfSwarm: Bool
-    /// Whether the node was in this swarm before the daemon's start.
-    let isReturning: Bool
-    /// The nodes to join at the start, and the members of the previous run.
-    private let seeds: (given: [SeedAddress], earlier: [SeedAddress])
-    private let overdue = Atomic(false)
+    /// For the engine that reads the tables; nil without tables.
+    let run: TableSync.Run?
+    /// The members of the previous run, which may be gone.
+    private let earlierMembers: [SeedAddress]
+    private let overdue = Overdue()
     private let clocks: TableClocks?
     private let keeping: Task<Void, Never>?
     private let logger: Logger
@@ -40,6 +37,11 @@ final class GossipService: Sendable {
     private let ownID: [UInt8]?
     private let joins = PendingJoins()
     private let state: Mutex<State>
+
+    /// The node's thread sets it, and must not keep this service alive.
+    private final class Overdue: Sendable {
+        let flag = Atomic(false)
+    }
 
     private struct State {
         var health: GossipHealth
@@ -59,32 +61,32 @@ final class GossipService: Sendable {
         var conflicts: Set<NodeName> = []
         /// Metadata of the present members.
         var metas: [NodeName: NodeMeta] = [:]
-        /// When members announced a restart, until they return or are removed.
-        var restarts: [NodeName: Moment] = [:]
         /// Display names of members, until the cluster removes them.
         var names: [NodeName: String] = [:]
     }
 
     /// Starts gossip and joins the configured seeds.
     ///
-    /// `onEvents` requests a call of `follow` on any thread except the node's.
+    /// `onEvents` requests a call of `follow` on any thread except the node's, and returns whether
+    /// that was accepted.
     init(
         _ plan: GossipPlan,
         stateDirectory: String,
         logger: Logger,
-        onEvents: @escaping @Sendable () -> Void
+        onEvents: @escaping @Sendable () -> Bool
     ) throws {
         let tableSync = KeyRequests()
         var settings = plan.settings
         settings.onKeyQuestion = { tableSync.ask($0, $1) }
-        node = try GossipNode(settings, onEvents: onEvents)
+        node = try GossipNode(settings) { [overdue] in
+            if !onEvents() { overdue.flag.store(true, ordering: .relaxed) }
+        }
         let files = GossipFiles(directory: stateDirectory)
         keys = KeyringStore(plan.settings.keys, files: files, node: node)
         own = plan.settings.name
-        hasTables = plan.hasTables
         isOfSwarm = plan.isOfSwarm
-        isReturning = plan.isReturning
-        seeds = (plan.join, plan.earlierMembers)
+        run = plan.run
+        earlierMembers = plan.earlierMembers
         let clocks =
             plan.hasTables
             ? TableClocks(files, node, isOfSwarm: plan.isOfSwarm, logger) : nil
@@ -150,56 +152,21 @@ final class GossipService: Sendable {
 
     // MARK: Events
 
-    /// The result of processing events.
-    struct Followed {
-        /// Whether the member list may have changed.
-        var isNews = false
-        /// Whether another member may have joined.
-        var hasNewMember = false
-        /// Members that became degraded or recovered, in order.
-        var degradations: [(node: NodeName, isDegraded: Bool)] = []
-    }
-
     /// Whether events are pending that the control thread could not accept.
-    var isOverdue: Bool { overdue.load(ordering: .relaxed) }
+    var isOverdue: Bool { overdue.flag.load(ordering: .relaxed) }
 
-    /// Marks events as pending that the control thread cannot accept now.
-    func putOff() { overdue.store(true, ordering: .relaxed) }
-
-    /// Processes the pending events.
-    func follow() -> Followed {
-        overdue.store(false, ordering: .relaxed)
+    /// Logs the pending events and returns them; `isLost`: some before them were dropped.
+    func follow() -> (news: [MemberNews], isLost: Bool) {
+        overdue.flag.store(false, ordering: .relaxed)
         let news = node.takeEvents()
         if news.dropped > 0 {
             logger.warning("gossip: events were lost", metadata: ["count": "\(news.dropped)"])
         }
-        var followed = Followed(isNews: !news.events.isEmpty || news.dropped > 0)
-        followed.hasNewMember = news.dropped > 0
-        for event in news.events {
-            follow(event)
-            if case .joined(let node) = event.event, node != own { followed.hasNewMember = true }
-            if let degrade = degrade(event) { followed.degradations.append(degrade) }
+        for event in news.events { follow(event) }
+        let all = news.events.map {
+            MemberNews($0.event, meta: $0.member?.meta ?? [], at: $0.moment)
         }
-        return followed
-    }
-
-    /// Whether an event changes the priority of a member's endpoints in answers.
-    ///
-    /// The entries of a dead node leave the tables a moment later; until then its endpoints are
-    /// drained. Those of a node that announced a restart stay active until `restartMilliseconds`
-    /// have passed.
-    private func degrade(_ event: GossipEvent) -> (node: NodeName, isDegraded: Bool)? {
-        switch event.event {
-        case .degraded(let node), .died(let node):
-            let since = state.withLock { $0.restarts[node] }
-            let isKept =
-                since.map { event.moment.milliseconds(since: $0) < Self.restartMilliseconds }
-                ?? false
-            return isKept ? nil : (node, true)
-        case .left(let node): return (node, true)
-        case .joined(let node), .recovered(let node), .reaped(let node): return (node, false)
-        default: return nil
-        }
+        return (all, news.dropped > 0)
     }
 
     /// The address announced to other nodes; it may change until the first member is found.
@@ -255,7 +222,7 @@ final class GossipService: Sendable {
             joins.settle(address, .joined)
         case .joinFailed(let address, let isResolved, let milliseconds):
             logger.log(
-                level: seeds.earlier.contains(address) ? .debug : .warning,
+                level: earlierMembers.contains(address) ? .debug : .warning,
                 isResolved
                     ? "no answer from a node to join" : "cannot resolve the name of a node to join",
                 metadata: ["address": "\(address)", "retryIn": "\(milliseconds) ms"]
@@ -314,20 +281,12 @@ final class GossipService: Sendable {
                 "two machines have one name; rename one of them",
                 metadata: ["name": "\(String(decoding: meta.name, as: UTF8.self))"]
             )
-        case .restarting(let node):
-            state.withLock { $0.restarts[node] = event.moment }
-        case .died(let node):
+        case .died(let node), .left(let node):
             state.withLock { _ = $0.metas.removeValue(forKey: node) }
-        case .left(let node):
-            state.withLock { state in
-                state.metas[node] = nil
-                state.restarts[node] = nil
-            }
         case .reaped(let node):
             state.withLock { state in
                 state.metas[node] = nil
                 state.names[node] = nil
-                state.restarts[node] = nil
             }
         default: break
         }
@@ -357,9 +316,6 @@ final class GossipService: Sendable {
     }
 
     // MARK: Joining
-
-    /// Whether the node knew of other nodes at its start.
-    var hasSeeds: Bool { !seeds.given.isEmpty || !seeds.earlier.isEmpty }
 
     /// Joins without waiting for an answer.
     func seek(_ addresses: [SeedAddress]) {

@@ -1,30 +1,24 @@
+import Gossip
+import GossipWire
 import HTTPAPI
-import Node
+import Names
 
 /// The gossip plane, as the control thread knows it.
-struct GossipState {
+struct GossipState: ~Copyable {
     var plane = StatusReport.Plane.off
     /// Nil without gossip.
     var service: GossipService?
     /// One sentence each.
     var problems: [String] = []
-    /// Nil without gossip tables.
-    var tableSync: TableSync?
-    /// Empty outside of a swarm.
-    var swarm = SwarmTables()
-    var returning = ReturningNodes()
-    /// Nil outside of a swarm.
-    var backends: Watched<Backends?>?
-    /// Whether an endpoint of this node has changed since the kernel got its backends.
-    var hasOwnChange = false
+    var tables = TableSync(codec: .wire)
+    var readers = Readers()
 
-    /// Whether to replace the backends that the kernel had before the daemon's start.
-    ///
-    /// They include the tasks of nodes that have not answered yet, so they stay while nothing
-    /// newer is known.
-    var hasNewerBackends: Bool {
-        guard let tableSync else { return false }
-        return tableSync.hasAllTables
-            || tableSync.hasAllNames && (hasOwnChange || !tableSync.plane.hasSeeds)
+    /// Who gets the outputs of `tables`; they are called on the control thread, in order.
+    struct Readers {
+        var peers: (Peers) -> Void = { _ in }
+        var backends: (Backends) -> Void = { _ in }
+        var replaceIdentity: () -> Void = {}
+        /// The commands that wait for an audit.
+        var audits: [(Int?) -> Void] = []
     }
 }

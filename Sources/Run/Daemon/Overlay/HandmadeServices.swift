@@ -1,6 +1,5 @@
 import Base
 import Names
-import Node
 
 /// Services on networks that no swarm connects, and the containers that reach them.
 ///
@@ -33,14 +32,15 @@ extension ControlState {
         var new = board.value
         new.clients = keeper.sandboxes.compactMapValues { hosted in
             let sandbox = hosted.sandbox
-            let isOfSwarm = sandbox.networks.contains { gossip.swarm.names[$0] != nil }
+            let isOfSwarm = sandbox.networks.contains { gossip.tables.swarm.names[$0] != nil }
             if hosted.sockets == nil || isOfSwarm || sandbox.place.namespacePath.isEmpty {
                 return nil
             }
             return .init(namespace: sandbox.place.namespacePath, networks: sandbox.networks)
         }
         for network in networks {
-            let isOurs = registry.networks[network] != nil && gossip.swarm.names[network] == nil
+            let isOurs =
+                registry.networks[network] != nil && gossip.tables.swarm.names[network] == nil
             new.backends[network] =
                 isOurs
                 ? NetworkBackends(in: network, of: registry, after: new.backends[network]) : nil

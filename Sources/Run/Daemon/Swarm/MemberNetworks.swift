@@ -5,6 +5,7 @@ import Configuration
 import DataPlane
 import Gossip
 import Logging
+import Names
 import Node
 import NodeStore
 import Overlay
@@ -36,7 +37,6 @@ final class MemberNetworks: NodeNetworks {
     var hooks: AgentHooks { tasks.hooks }
     var problem: String? { tasks.problem }
     var standalone: StandaloneContainers { tasks.standalone }
-    private var backends: Watched<Backends?> { tasks.networkReadiness.backends }
     private var logger: Logger { around.logger }
 
     func describe(_ description: inout NodeDescription) {
@@ -74,13 +74,10 @@ final class MemberNetworks: NodeNetworks {
         let post: @Sendable (NetworkUpkeep.Input) -> Void = { [node] in node.post(.network($0)) }
         await withDiscardingTaskGroup { [self] group in
             for await state in tasks.readiness.values() where state.isReady { break }
-            group.addTask {
-                for await new in self.backends.values() { new.map { post(.backends($0)) } }
-            }
             group.addTask { await self.paths.run() }
             group.addTask { for await _ in self.around.overlay.values() { post(.reloaded) } }
             group.addTask {
-                for await case let peers? in self.around.gossip.peers() {
+                for await peers in self.around.gossip.peers() {
                     post(.problems(await self.take(peers)))
                 }
             }
@@ -120,6 +117,7 @@ final class MemberNetworks: NodeNetworks {
         case .repair(let isWhole):
             if isWhole { await prepareEncryption() }
             return await plane.repair(isWhole ? .all : .host)
+        case .admit(let task): tasks.admit(task)
         }
         return nil
     }
@@ -141,11 +139,11 @@ final class MemberNetworks: NodeNetworks {
         if let new = plan.balance {
             found = await plane.setServices(
                 new.services,
+                unknown: new.unknown,
                 ports: new.ports,
                 limits: new.limits,
                 dead: new.dead
             )
-            tasks.networkReadiness.applied.publish(new.services)
         }
         if plane.tables.encryption.map({ $0.peers != plan.wireGuardPeers }) == true {
             found = await plane.change { $0.encryption?.peers = plan.wireGuardPeers }
@@ -198,9 +196,10 @@ final class MemberNetworks: NodeNetworks {
             )
         }
         do {
-            try await makeGateway(besides: orders.swarm?.addressPools ?? [])
+            let hasRebooted = try await !plane.hasGateway()
+            try await makeGateway(besides: orders.swarm?.addressPools ?? [], isNew: hasRebooted)
             tasks.readiness.change { $0.isAdopting = true }
-            try await adopt(node.orders.value)
+            try await adopt(node.orders.value, hasRebooted: hasRebooted)
             tasks.readiness.publish(.init(isReady: true))
         } catch {
             tasks.readiness.publish(.init(problem: "\(error)"))
@@ -209,10 +208,10 @@ final class MemberNetworks: NodeNetworks {
     }
 
     /// After a restart of the machine, the engine's bridges may not have their routes yet.
-    private func makeGateway(besides pools: [CIDR]) async throws {
+    private func makeGateway(besides pools: [CIDR], isNew: Bool) async throws {
         let former = around.folder.gatewaySubnet
         var taken = pools
-        if try await !plane.hasGateway() {
+        if isNew {
             // Without a stored subnet, it is worth waiting for an engine that has no socket yet.
             taken += await around.engine.subnets(
                 within: Self.engineTimeout,
@@ -236,7 +235,7 @@ final class MemberNetworks: NodeNetworks {
     }
 
     /// Tells the data plane of the containers that run; the interfaces of all others are removed.
-    private func adopt(_ orders: NodeOrders) async throws {
+    private func adopt(_ orders: NodeOrders, hasRebooted: Bool) async throws {
         _ = await limitForwarding()
         await prepareEncryption()
         if case .v4(let address) = node.member?.tunnel, let port = orders.swarm?.vxlanPort {
@@ -252,8 +251,11 @@ final class MemberNetworks: NodeNetworks {
         }
         await tasks.limitPorts()
         _ = try await join(assignment.routingMesh)
-        let (backends, isFresh) = (backends, containers.isEmpty)
-        try await around.loop.perform { $0.follow(backends: backends, isFresh: isFresh) }
+        let mesh = hasRebooted ? nil : assignment.routingMesh?.network
+        let kept = (networks + [mesh].compactMap { $0 }).map { "\($0.id)" }
+        try await around.loop.perform { [node] state in
+            state.followBackends(kept: kept) { node.post(.network(.backends($0))) }
+        }
         let problems = await plane.replace(networks: networks, containers: containers)
         if let problem = problems.first(where: { $0.subject == .gateway }) { throw problem }
     }

@@ -9,6 +9,7 @@ import Logging
 import Node
 import Overlay
 import SwarmCore
+import Synchronization
 
 /// Carries out a `TaskPlan` for a task or a standalone container: interfaces by the data plane, a
 /// resolver and names by `TaskNames`.
@@ -31,8 +32,9 @@ final class TaskConnections: Sendable {
     let names: TaskNames
     let standalone: StandaloneContainers
     let events = NetworkEvents()
-    let networkReadiness: NetworkReadiness
     let readiness = Watched(Readiness())
+    /// The containers that wait for the services of their networks.
+    private let starting = Mutex<[TaskID: AsyncStream<Never>.Continuation]>([:])
     private let node: RunningNode
     private let around: SwarmHost.Surroundings
 
@@ -44,7 +46,6 @@ final class TaskConnections: Sendable {
         plane = DataPlane(settings) { [relay] in relay.update($0, isRepair: $1) }
         folders = TaskFolders(of: node.id, in: around.runtimeDirectory)
         names = TaskNames(node, around)
-        networkReadiness = NetworkReadiness(gossip: around.gossip)
         standalone = StandaloneContainers(node, around.folder, folders, around.logger)
     }
 
@@ -74,7 +75,7 @@ final class TaskConnections: Sendable {
         hooks.devices = { [around] in around.devices.offered }
         hooks.introduce = { [self] task in
             try await announce(task, isStarting: true)
-            try await networkReadiness.wait(for: networks(of: task.id))
+            try await waitForServices(task.id)
         }
         hooks.adjust = { [around] body, task in
             for warning in around.socket.warnings(body) {
@@ -198,6 +199,17 @@ final class TaskConnections: Sendable {
             tables.containers[place].portClaim = claim
         }
     }
+
+    /// Returns once the container can reach the services that its networks have now.
+    private func waitForServices(_ task: TaskID) async throws {
+        let (admission, continuation) = AsyncStream.makeStream(of: Never.self)
+        starting.withLock { $0.updateValue(continuation, forKey: task) }?.finish()
+        node.post(.network(.starting(task, networks: networks(of: task).map { "\($0)" })))
+        for await _ in admission {}
+        try Task.checkCancellation()
+    }
+
+    func admit(_ task: TaskID) { starting.withLock { $0.removeValue(forKey: task) }?.finish() }
 
     private func note(_ plan: TaskPlan, of task: SwarmTask, isNews: Bool) {
         let container = standalone[task.id]?.container ?? task.status.container?.id ?? ""

@@ -70,7 +70,7 @@ extension TableWorld {
     }
 
     private mutating func follow(_ event: MembershipEvent, at node: Int) {
-        let alive = event.member.flatMap { hosts[node].engine.table[$0]?.alive }
+        let alive = event.node.flatMap { hosts[node].engine.table[$0]?.alive }
         let at = moment(of: node)
         hosts[node].tables.handle(.membership(event, alive: alive), at: at)
         switch event {
@@ -114,6 +114,7 @@ extension TableWorld {
         case .pushPull(let other): hosts[node].engine.handle(.pushPull(other), at: at)
         case .change(let change): see(change, at: node)
         case .synced: seen.synced += 1
+        case .listing: break
         case .refused: seen.refusedChanges += 1
         case .leaveMembership: hosts[node].engine.handle(.leave, at: at)
         case .restarting: seen.restartsReceived += 1
@@ -365,21 +366,5 @@ extension TableWorld {
     mutating func release(_ number: UInt32) {
         streams[number].references -= 1
         if streams[number].references == 0 { _ = streams.take(number) }
-    }
-}
-
-extension MembershipEvent {
-    /// The member that the event is about, if any.
-    fileprivate var member: NodeName? {
-        switch self {
-        case .joined(let node), .updated(let node), .suspected(let node), .cleared(let node),
-            .degraded(let node), .recovered(let node), .died(let node), .left(let node),
-            .reaped(let node), .datagramsLost(let node), .conflict(let node, _),
-            .restarting(let node):
-            node
-        case .incompatible, .joinFailed, .joinSucceeded, .joinRefused, .isolated, .reconnected,
-            .stalled:
-            nil
-        }
     }
 }

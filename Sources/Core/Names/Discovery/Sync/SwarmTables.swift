@@ -1,18 +1,19 @@
-import Base
-import Gossip
-import Names
+package import Base
+package import Gossip
 
 /// What a swarm adds to the gossip tables: ids of networks, and addresses of containers.
-struct SwarmTables: Hashable {
+package struct SwarmTables: Hashable, Sendable {
     /// The ids of the swarm's networks, by the names under which containers find them.
-    var names: [DomainName: NetworkID] = [:]
+    package var names: [DomainName: NetworkID] = [:]
     /// The addresses of this node's containers, by the keys of their endpoints.
-    var peers: [NetworkID: [[UInt8]: PeerRecord]] = [:]
-    /// Where other nodes send the containers' traffic; nil for the address of gossip.
-    var tunnel: IPAddress?
+    package var peers: [NetworkID: [[UInt8]: PeerRecord]] = [:]
+    /// Where other nodes send the containers' traffic.
+    package var tunnel: IPAddress?
     /// Whether the swarm may have replaced this node's tasks, so that their endpoints are announced
     /// as disabled.
-    var isIsolated = false
+    package var isIsolated = false
+
+    package init() {}
 
     /// The id of a network in the tables; nil if its name cannot be one.
     func id(of network: DomainName) -> NetworkID? { names[network] ?? NetworkID(network) }

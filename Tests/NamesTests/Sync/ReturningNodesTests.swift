@@ -2,7 +2,7 @@ import Base
 import Gossip
 import Testing
 
-@testable import Daemon
+@testable import Names
 
 @Suite("Nodes that return to a swarm")
 struct ReturningNodesTests {

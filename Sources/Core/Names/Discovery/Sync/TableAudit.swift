@@ -31,18 +31,15 @@ package struct TableAudit: Sendable {
         }
     }
 
-    /// Whether the differences are faults; after lost messages they are expected.
-    package let isCounted: Bool
-    private let isComplete: Bool
+    let isComplete: Bool
     /// Networks whose tables have not arrived yet.
     private var pending: Set<NetworkID>
     /// Own endpoints that changed after the tables were asked for.
     private var touched: Set<OwnEndpoint> = []
-    package private(set) var differences = 0
+    package internal(set) var differences = 0
 
     /// `isComplete`: names of large networks are derived anew too.
-    package init(isCounted: Bool, isComplete: Bool, networks: Set<NetworkID>) {
-        self.isCounted = isCounted
+    package init(isComplete: Bool, networks: Set<NetworkID>) {
         self.isComplete = isComplete
         pending = networks
     }
@@ -77,7 +74,7 @@ package struct TableAudit: Sendable {
         }
         found += corrections.count
         let count = state.map { $0.endpointCount + $0.remoteCount } ?? 0
-        if isCounted, isComplete || count <= Self.endpointsMax {
+        if isComplete || count <= Self.endpointsMax {
             let names = registry.audit(table.network)
             effect.merge(names.effect)
             found += names.differences

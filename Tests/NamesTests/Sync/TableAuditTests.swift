@@ -60,7 +60,7 @@ struct TableAuditTests {
     }
 
     private func audit() -> TableAudit {
-        TableAudit(isCounted: true, isComplete: false, networks: [id])
+        TableAudit(isComplete: false, networks: [id])
     }
 
     @Test("the table gets this node's endpoints as they are, except those that have just changed")

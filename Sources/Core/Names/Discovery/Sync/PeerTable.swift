@@ -1,0 +1,45 @@
+import Base
+package import Gossip
+
+/// The addresses of containers on other nodes, by the ids of the networks.
+///
+/// A network is missing until its table has arrived; the kernel keeps what it has meanwhile.
+package typealias Peers = [String: [PeerRecord]]
+
+/// The addresses of other nodes' containers in one network, from `overlay_peer_table`.
+struct PeerTable {
+    private struct Peer {
+        /// Counts on with each new entry.
+        let number: UInt64
+        let owner: NodeName
+        let record: PeerRecord
+    }
+
+    private var peers: [[UInt8]: Peer] = [:]
+    private var count: UInt64 = 0
+
+    var keys: Set<[UInt8]> { Set(peers.keys) }
+
+    /// Sets or removes an entry; returns whether that changes the table.
+    mutating func set(_ key: [UInt8], _ record: PeerRecord?, of owner: NodeName) -> Bool {
+        let known = peers[key]
+        if known?.record == record, record == nil || known?.owner == owner { return false }
+        count += 1
+        peers[key] = record.map { Peer(number: known?.number ?? count, owner: owner, record: $0) }
+        return true
+    }
+
+    /// One peer for each address, except those at `own`, which are from an earlier run of this node.
+    ///
+    /// Of two with one address, that of a node which is not `absent` counts. Otherwise the first one
+    /// keeps it: a node that returns may have lost the task meanwhile.
+    func list(besides own: IPAddress?, absent: Set<NodeName>) -> [PeerRecord] {
+        let all = peers.values.sorted { $0.number < $1.number }
+        let ranked =
+            all.filter { !absent.contains($0.owner) } + all.filter { absent.contains($0.owner) }
+        var addresses: Set<IPv4Address> = []
+        return ranked.map(\.record).filter {
+            $0.tunnelAddress != own && addresses.insert($0.address).inserted
+        }
+    }
+}

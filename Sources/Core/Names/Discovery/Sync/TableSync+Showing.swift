@@ -1,0 +1,76 @@
+import Base
+import Gossip
+
+/// From the networks' tables to the peers and backends for the kernel.
+extension TableSync {
+    /// Whether a table may replace what the kernel had before the daemon's start.
+    private func isWhole(_ table: Table) -> Bool {
+        let isPatient = run?.expectsOthers == true && shown.patientUntil != nil
+        return table.progress == .complete || table.progress == .alone && !isPatient
+    }
+
+    /// Stops waiting for the nodes that have not answered since the start.
+    mutating func losePatience() {
+        (shown.patientUntil, shown.kept) = (nil, [])
+        turn.peers.formUnion(tables.keys)
+        turn.hasAllBackends = true
+    }
+
+    mutating func showPeers() {
+        var hasChanged = false
+        for id in turn.peers.sorted() {
+            let table = tables[id].flatMap { isWhole($0) ? $0 : nil }
+            let list = table?.peers.list(besides: swarm.tunnel, absent: members.absent)
+            if list == shown.peers["\(id)"] { continue }
+            shown.peers["\(id)"] = list
+            hasChanged = true
+        }
+        if hasChanged { put(.peers(shown.peers)) }
+    }
+
+    mutating func showBackends(of registry: borrowing Registry) {
+        guard let old = shown.backends else { return }
+        var new = turn.hasAllBackends ? backends(after: old, of: registry) : old
+        for network in turn.backends.union(turn.effect.networks).sorted()
+        where !turn.hasAllBackends {
+            derive(network, into: &new, after: old, registry)
+        }
+        if new == old { return }
+        shown.backends = new
+        put(.backends(new))
+    }
+
+    /// Derives the backends of all networks.
+    mutating func backends(after old: Backends, of registry: borrowing Registry) -> Backends {
+        var all: Backends = [:]
+        for id in shown.kept.sorted() { all["\(id)"] = NetworkBackends(basis: .unknown) }
+        for network in registry.networks.keys.sorted() {
+            derive(network, into: &all, after: old, registry)
+        }
+        return all
+    }
+
+    private mutating func derive(
+        _ network: DomainName,
+        into all: inout Backends,
+        after old: Backends,
+        _ registry: borrowing Registry
+    ) {
+        guard let id = swarm.names[network] else { return }
+        guard registry.networks[network] != nil else {
+            shown.kept.remove(id)
+            return all["\(id)"] = nil
+        }
+        let table = tables[id]
+        if shown.kept.contains(id) {
+            // The kernel's may lead to tasks of nodes that have not answered yet.
+            guard let table, table.hasNames, isWhole(table) || shown.outdated.contains(id) else {
+                return
+            }
+            shown.kept.remove(id)
+        }
+        var backends = NetworkBackends(in: network, of: registry, after: old["\(id)"])
+        if table?.hasNames == false { backends.basis = .own }
+        all["\(id)"] = backends
+    }
+}

@@ -1,0 +1,113 @@
+import Base
+package import Gossip
+
+extension TableSync {
+    /// Times in milliseconds.
+    package struct Rules: Sendable {
+        package var auditPeriod: UInt64 = 60_000
+        /// How long the kernel keeps the containers of nodes that do not answer after a start.
+        package var patience: UInt64 = 10_000
+        /// Before a new id is asked for again.
+        package var retry: UInt64 = 5_000
+        /// Table changes in one turn, so that commands do not wait long.
+        package var newsPerTurn = 8_192
+
+        package init() {}
+    }
+
+    /// This node's gossip from one start to its end.
+    package struct Run: Sendable {
+        let own: NodeName
+        let meta: [UInt8]
+        let isOfSwarm: Bool
+        let expectsOthers: Bool
+
+        /// `expectsOthers`: whether the node was in this swarm before, and knew other nodes.
+        package init(own: NodeName, meta: [UInt8], isOfSwarm: Bool, expectsOthers: Bool) {
+            self.own = own
+            self.meta = meta
+            self.isOfSwarm = isOfSwarm
+            self.expectsOthers = expectsOthers
+        }
+    }
+
+    /// An event for the engine.
+    package enum Input: Sendable {
+        case began(Run)
+        case ended
+        /// Something else has changed the registry.
+        case applied(Effect)
+        case swarm(SwarmTables)
+        /// Report backends from now on; the kernel has earlier ones in the networks `kept`.
+        case balance(kept: Set<NetworkID>)
+        /// `isLost`: some events before these were dropped.
+        case members([MemberNews], isLost: Bool)
+        case news([TableNews], isLost: Bool)
+        /// Compare everything now, in large networks too; `audited` follows.
+        case audit
+    }
+
+    /// An action that the engine requests, in order.
+    package enum Output: Sendable {
+        /// For NetworkDB.
+        case tables([NetworkDB.Input])
+        /// The engine has changed the registry.
+        case names(Effect)
+        case peers(Peers)
+        case backends(Backends)
+        /// The differences that an audit has repaired; nil if it was not completed.
+        case audited(Int?)
+        /// Another machine has this node's id: store a new one, and start gossip again.
+        case replaceIdentity
+        case warning(String, details: [String: String])
+    }
+
+    /// What this node knows of a network to which it is attached in the tables.
+    struct Table {
+        /// Nil while the node only has containers' addresses there.
+        var name: DomainName?
+        /// The number of the listing that replaces all news before it.
+        var awaited: UInt64?
+        /// It never falls.
+        var progress = TableProgress.waiting
+        var peers = PeerTable()
+
+        /// Whether the registry has what the present members know, also if there are none.
+        var hasNames: Bool { awaited == nil && progress != .waiting }
+    }
+
+    /// What is wrong with this node's announcements.
+    struct Faults {
+        /// Networks whose names cannot be ids.
+        var unspeakable: Set<DomainName> = []
+        /// Own endpoints whose entries another node also claims.
+        var contested: Set<OwnEndpoint> = []
+        /// Why the tables have refused entries.
+        var refused: Set<String> = []
+        /// When to ask for a new id; nil unless another machine has this node's.
+        var nextIdentity: Moment?
+    }
+
+    /// The peers and backends as they were last reported.
+    struct Shown {
+        var peers: Peers = [:]
+        /// Nil until they are asked for.
+        var backends: Backends?
+        /// Networks in which the kernel has backends from before the daemon's start.
+        var kept: Set<NetworkID> = []
+        /// Those of them in which a task of this node has changed since.
+        var outdated: Set<NetworkID> = []
+        /// Until then, other nodes may only be slow to answer.
+        var patientUntil: Moment?
+    }
+
+    /// What has changed in this turn.
+    struct Turn {
+        var inputs: [NetworkDB.Input] = []
+        var effect = Effect()
+        var peers: Set<NetworkID> = []
+        var backends: Set<DomainName> = []
+        /// Whether the ids of networks have changed.
+        var hasAllBackends = false
+    }
+}
