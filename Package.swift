@@ -291,7 +291,7 @@ let package = Package(
 
         // Tests: one suite per target, plus the House checks.
         tests("Base", ["Base"]),
-        tests("Names", ["Base", "Gossip", "Names"]),
+        tests("Names", ["Base", "Gossip", "GossipWire", "Names"]),
         tests("Overlay", ["Base", "Overlay"]),
         tests("DNSWire", ["Base", "DNSWire", "LDNS"]),
         tests("Gossip", ["Base", "Gossip", "GossipWire"]),

@@ -1,0 +1,71 @@
+import Base
+import Gossip
+import Names
+import Testing
+
+/// What has to hold in the simulated swarm.
+extension SyncWorld {
+    /// How a machine's names, peers and backends differ from the live tasks; nil if they do not.
+    ///
+    /// `isExact`: whether the kernel must have forgotten the addresses of ended containers too.
+    func difference(on machine: SyncMachine, isExact: Bool) -> String? {
+        guard let daemon = machine.daemon, daemon.hasAdopted else { return "it has not started" }
+        for network in machine.networks {
+            let (id, tasks) = (Self.ids[network], machines.flatMap(\.tasks))
+            let live = tasks.filter { $0.network == network }
+            let names = daemon.registry.allEndpoints(in: Self.names[network])
+                .map { $0.condition == .active ? $0.id : "(\($0.id))" }
+            if names != live.map(\.id).sorted() { return "\(id) has the names \(names)" }
+
+            let others = machines.filter { $0 !== machine }
+            let wanted = Set(others.flatMap { $0.ownPeers[id].map { Array($0.values) } ?? [] })
+            let peers = Set(machine.peers["\(id)"] ?? [])
+            if isExact ? peers != wanted : !wanted.isSubset(of: peers) {
+                let wrong = peers.symmetricDifference(wanted)
+                return
+                    "\(id) differs in the peers \(wrong.map { "\($0.address) at \($0.tunnelAddress)" })"
+            }
+
+            let backends = (machine.backends["\(id)"] ?? [:]).filter { !$0.value.isEmpty }
+            let services = Dictionary(grouping: live.filter { $0.vip != nil }) {
+                $0.vip ?? $0.address
+            }
+            if backends.mapValues(Set.init) != services.mapValues({ Set($0.map(\.address)) }) {
+                return "\(id) has the backends \(backends)"
+            }
+            if daemon.backends["\(id)"]?.basis != .table { return "\(id) is not ready" }
+        }
+        return nil
+    }
+
+    /// Waits until every machine is right, and records an issue if that takes longer.
+    @discardableResult
+    func expectRest(
+        within milliseconds: Int,
+        isExact: Bool = true,
+        sourceLocation: SourceLocation = #_sourceLocation
+    ) -> Bool {
+        func problem() -> String? {
+            machines.lazy.compactMap { machine in
+                self.difference(on: machine, isExact: isExact).map { "n\(machine.place): \($0)" }
+            }.first
+        }
+        let step = milliseconds > 5_000 ? 1_000 : 100
+        for _ in 0..<milliseconds / step where problem() != nil { advance(milliseconds: step) }
+        guard let problem = problem() else { return true }
+        note("not at rest after \(milliseconds) ms")
+        let end = transcript.suffix(40).joined(separator: "\n")
+        Issue.record("seed \(seed): \(problem)\n\(end)", sourceLocation: sourceLocation)
+        return false
+    }
+
+    /// Checks that an audit finds nothing to repair.
+    func expectNoDrift(sourceLocation: SourceLocation = #_sourceLocation) {
+        for machine in machines {
+            machine.daemon?.handle(.audit, at: now)
+            runControl(of: machine)
+        }
+        advance(milliseconds: 50)
+        #expect(audits == machines.map { _ in 0 }, "seed \(seed)", sourceLocation: sourceLocation)
+    }
+}

@@ -1,0 +1,236 @@
+import Base
+import Foundation
+import Gossip
+import Names
+import Testing
+
+@Suite("From gossip's tables to names, peers and backends")
+struct TableSyncTests {
+    /// `WAGGLE_SEEDS` runs more of them.
+    private static func seeds(_ count: UInt64) -> ClosedRange<UInt64> {
+        1...(ProcessInfo.processInfo.environment["WAGGLE_SEEDS"].flatMap { UInt64($0) } ?? count)
+    }
+
+    /// A swarm at rest in which each machine has a task on each of the first two networks.
+    private func swarm(_ seed: UInt64, machines: Int = 3, clones: Int = 0) -> SyncWorld {
+        let world = SyncWorld(seed: seed, machines: machines, clones: clones)
+        for machine in world.machines {
+            world.start(machine)
+            world.advance(milliseconds: 400 + world.below(1_000))
+            addTasks(to: machine, world)
+        }
+        world.expectRest(within: clones == 0 ? 3_000 : 60_000)
+        world.advance(milliseconds: 3_000)
+        return world
+    }
+
+    private func addTasks(to machine: SyncMachine, _ world: SyncWorld) {
+        for network in 0...1 { world.addTask(to: machine, network: network, service: 0) }
+    }
+
+    /// Starts or ends a container somewhere.
+    private func changeTasks(_ world: SyncWorld) {
+        let machine = world.machines[world.below(world.machines.count)]
+        if world.below(6) < machine.tasks.count {
+            world.remove(machine.tasks[world.below(machine.tasks.count)], from: machine)
+        } else {
+            world.addTask(
+                to: machine,
+                network: world.below(3),
+                service: [0, 1, nil][world.below(3)]
+            )
+        }
+    }
+
+    @Test(
+        "after a cold start in any order, everything is known 3 s after the last daemon's start",
+        arguments: [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]]
+    )
+    func coldStart(order: [Int]) {
+        for seed in Self.seeds(4) {
+            let world = swarm(seed)
+            for machine in world.machines { world.cutPower(of: machine) }
+            let pauses = [[0, 1_000, 2_000], [0, 0, 5_000], [0, 40_000, 0], [0, 3_000, 40_000]]
+            for (place, pause) in zip(order, pauses[Int(seed % 4)]) {
+                world.advance(milliseconds: pause + world.below(100))
+                world.start(world.machines[place])
+                world.later(300) { addTasks(to: world.machines[place], world) }
+            }
+            world.advance(milliseconds: 300)
+            world.expectRest(within: 2_700)
+            world.expectNoDrift()
+        }
+    }
+
+    @Test("a daemon that starts again follows changes within 2 s, while containers come and go")
+    func restart() {
+        for seed in Self.seeds(12) {
+            let world = swarm(seed)
+            let (machine, other) = (
+                world.machines[Int(seed % 3)], world.machines[Int(seed + 1) % 3]
+            )
+            world.stop(machine)
+            world.advance(milliseconds: world.below(3_000))
+            world.remove(other.tasks[0], from: other)
+            addTasks(to: other, world)
+            world.start(machine)
+            // The network's only container on this node, again and again.
+            for step in 0..<20 {
+                world.later(300 + 150 * step) {
+                    guard let task = world.addTask(to: machine, network: 2, service: nil) else {
+                        return
+                    }
+                    world.later(1) { world.remove(task, from: machine) }
+                }
+            }
+            world.expectRest(within: 2_000, isExact: false)
+            world.advance(milliseconds: 4_000)
+            world.expectRest(within: 35_000)
+            world.expectNoDrift()
+        }
+    }
+
+    @Test("the restart of one daemon takes no running task from any kernel")
+    func noGap() {
+        for seed in Self.seeds(12) {
+            let world = swarm(seed)
+            var gaps: Set<String> = []
+            world.observe = { machine in
+                for owner in world.machines {
+                    for task in owner.tasks {
+                        let id = "\(SyncWorld.ids[task.network])"
+                        let hasPeer = machine.peers[id]?.contains(owner.peer(task.address)) == true
+                        let backends = task.vip.flatMap { machine.backends[id]?[$0] } ?? []
+                        if backends.contains(task.address), hasPeer || owner === machine {
+                            continue
+                        }
+                        gaps.insert("n\(machine.place) lacks \(task.id)")
+                    }
+                }
+            }
+            let machine = world.machines[Int(seed % 3)]
+            world.stop(machine)
+            world.advance(milliseconds: world.below(8_000))
+            world.start(machine)
+            world.advance(milliseconds: 40_000)
+            #expect(gaps == [], "seed \(seed)")
+            world.expectRest(within: 0)
+        }
+    }
+
+    @Test("a network is ready once it has the names of all nodes, and no other one delays it")
+    func readiness() throws {
+        for seed in Self.seeds(6) {
+            let world = swarm(seed)
+            let (machine, other, silent) = (world.machines[0], world.machines[1], world.machines[2])
+            let known = try #require(world.addTask(to: other, network: 2, service: 1))
+            world.advance(milliseconds: 1_000)
+            var early = 0
+            world.observe = { observed in
+                guard observed === machine, let backends = machine.daemon?.backends["net2"] else {
+                    return
+                }
+                if backends.basis == .table, !backends.taskAddresses.contains(known.address) {
+                    early += 1
+                }
+            }
+            // News of the first attachment arrive during the second one.
+            let first = try #require(world.addTask(to: machine, network: 2, service: nil))
+            world.advance(milliseconds: world.below(10))
+            world.remove(first, from: machine)
+            world.addTask(to: machine, network: 2, service: nil)
+            world.expectRest(within: 1_000)
+            #expect(early == 0, "seed \(seed)")
+
+            // Only a node that does not answer has the table of `shop`.
+            world.remove(other.tasks[1], from: other)
+            world.stop(machine)
+            world.advance(milliseconds: 500)
+            silent.side = 1
+            world.start(machine)
+            world.advance(milliseconds: 400)
+            #expect(machine.daemon?.backends["net2"]?.basis == .table, "seed \(seed)")
+            #expect(machine.daemon?.backends["net1"]?.basis == .unknown, "seed \(seed)")
+        }
+    }
+
+    @Test("a node that starts alone keeps the others' tasks until its own change, or for 10 s")
+    func alone() throws {
+        let world = swarm(1)
+        let machine = world.machines[1]
+        func count(_ network: Int) -> Int? { machine.backends["net\(network)"]?.first?.value.count }
+        world.stop(machine)
+        machine.side = 1
+        world.start(machine)
+        world.advance(milliseconds: 1_000)
+        #expect(count(0) == 3 && count(1) == 3)
+        world.addTask(to: machine, network: 1, service: 0)
+        #expect(count(0) == 3 && count(1) == 2 && machine.peers["net1"]?.count == 2)
+        world.advance(milliseconds: 10_000)
+        #expect(count(0) == 1 && machine.peers["net1"] == [])
+    }
+
+    @Test("the mesh of a machine that boots at a new address is found there within 3 s")
+    func newAddress() {
+        for seed in Self.seeds(6) {
+            let world = swarm(seed)
+            let machine = world.machines[2]
+            if seed % 2 == 0 { world.stop(machine) }
+            world.cutPower(of: machine)
+            machine.address = PeerAddress(.v4(IPv4Address(192, 0, 2, 99)), port: 7946)
+            world.start(machine)
+            world.advance(milliseconds: 3_000)
+            let mesh = machine.peer(IPv4Address(10, 0, 0, 3))
+            for other in world.machines.prefix(2) {
+                #expect(other.peers["net0"]?.contains(mesh) == true, "seed \(seed)")
+            }
+            world.expectRest(within: 35_000)
+        }
+    }
+
+    @Test("cloned machines get ids of their own", arguments: [1, 3])
+    func clones(count: Int) {
+        for seed in Self.seeds(6) {
+            let world = swarm(seed, machines: 4, clones: count)
+            #expect(Set(world.machines.map(\.id)).count == 4, "seed \(seed)")
+            world.expectRest(within: 60_000)
+            world.expectNoDrift()
+        }
+    }
+
+    @Test("after mixed faults, names, peers and backends equal the live tasks without an audit")
+    func mixed() {
+        for seed in Self.seeds(16) {
+            let world = swarm(seed, machines: 3 + Int(seed % 3))
+            world.loss = (datagrams: UInt32(world.below(10)), news: UInt32(world.below(10)))
+            for _ in 0..<80 {
+                world.advance(milliseconds: world.below([10, 300, 3_000][world.below(3)]))
+                if world.below(4) > 0 { changeTasks(world) } else { strike(world) }
+            }
+            world.loss = (0, 0)
+            for machine in world.machines {
+                machine.side = 0
+                world.start(machine)
+            }
+            guard world.expectRest(within: 120_000) else { continue }
+            world.advance(milliseconds: 35_000)
+            world.expectRest(within: 0)
+            world.expectNoDrift()
+        }
+    }
+
+    private func strike(_ world: SyncWorld) {
+        let machine = world.machines[world.below(world.machines.count)]
+        let duration = world.below([500, 5_000, 40_000][world.below(3)])
+        switch world.below(4) {
+        case 0: world.stop(machine)
+        case 1: world.kill(machine)
+        case 2: world.cutPower(of: machine)
+        default:
+            machine.side = 1 + world.below(2)
+            world.note("n\(machine.place) is cut off for \(duration) ms")
+            return world.later(duration) { machine.side = 0 }
+        }
+        world.later(duration) { world.start(machine) }
+    }
+}
