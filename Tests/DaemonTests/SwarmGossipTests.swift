@@ -24,7 +24,9 @@ struct SwarmGossipTests {
             try await two.add("web", on: "store", at: 3)
             #expect(try await one.sees(["web"]))
             #expect(try await two.sees(["early"], on: "store"))
-            let problems = try await one.status().problems.filter { $0.contains("gossip") }
+            let problems = try await one.loop.perform {
+                Reports.problems($0).filter { $0.check == .gossip }
+            }
             #expect(problems == [])
 
             // The network is made anew under the old name.

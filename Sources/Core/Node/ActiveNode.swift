@@ -129,6 +129,19 @@ package struct ActiveNode: ~Copyable {
         }
     }
 
+    /// What is being tried again.
+    var retries: [RetriedStep] {
+        var all = network.retries(orders.assignment ?? Assignment())
+        switch work {
+        case .some(let work):
+            all += work.retries.map {
+                RetriedStep(subject: "\($0)", problem: NodeProblem(.node, $1))
+            }
+        case .none: break
+        }
+        return all
+    }
+
     func hasExpired(at now: Moment) -> Bool { session.hasExpired(at: now) }
 
     mutating func lookSoon(at now: Moment) { if member != nil { nextLook = now } }

@@ -16,6 +16,14 @@ extension Assignment {
         return RoutingMesh(network: network, address: address)
     }
 
+    /// The problem with its network's name in place of the id.
+    package func describe(_ problem: OverlayProblem) -> String {
+        guard case .network(let id) = problem.subject,
+            let network = NetworkID("\(id)").flatMap({ networks[$0] })
+        else { return "\(problem)" }
+        return "network \(network.name): \(problem.reason)"
+    }
+
     /// Whether a task uses the machine's own network.
     package func isOnHost(_ task: SwarmTask) -> Bool {
         task.attachments.contains { networks[$0.network]?.spec.driverName == "host" }

@@ -253,6 +253,18 @@ package struct NetworkUpkeep: Sendable {
 
     // MARK: Problems
 
+    /// What is tried again; the node's facts have the causes that keep it from running tasks.
+    func retries(_ assignment: Assignment) -> [RetriedStep] {
+        let gossip = lanes.gossip.fault.map {
+            RetriedStep(subject: "gossip", problem: NodeProblem(.gossip, "\($0)"))
+        }
+        return [gossip].compactMap { $0 }
+            + problems.filter { !isBlocked || ![.node, .gateway].contains($0.subject) }.map {
+                let problem = NodeProblem(.firewall, assignment.describe($0))
+                return RetriedStep(subject: "\($0.subject)", problem: problem)
+            }
+    }
+
     /// `found`: nil if nothing was changed, so that the known problems stay.
     private mutating func note(_ found: [OverlayProblem]?) -> [NodeLog] {
         guard let found else { return [] }

@@ -163,6 +163,8 @@ package struct ManagerView: Sendable {
     package var invitation: ClusterIdentity?
     /// Why it has stopped by itself, such as on a full disk.
     package var failure: String?
+    /// Why other managers refuse its connections.
+    package var complaints: [String] = []
     /// The newest rules that this build knows.
     package var rules = RulesVersion.newest
 

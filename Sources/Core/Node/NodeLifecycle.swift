@@ -24,6 +24,7 @@ package struct NodeLifecycle: ~Copyable, Engine {
     /// Whether a manager's log is stored.
     var hasLog = false
     var storage = MemberStorage()
+    private var lasting = LastingProblems()
     var steps = Steps()
     var waiters: [Waiter] = []
     var pause: RestartPause
@@ -52,6 +53,9 @@ package struct NodeLifecycle: ~Copyable, Engine {
     /// Why the node's newest certificate is not on disk; nil if it is.
     package var storageProblem: String? { storage.problem }
 
+    /// What has been retried for ten seconds, with its cause.
+    package var lastingProblems: [NodeProblem] { node == nil ? [] : lasting.all }
+
     // MARK: Engine
 
     package mutating func handle(_ input: consuming Input, at now: Moment) {
@@ -66,7 +70,9 @@ package struct NodeLifecycle: ~Copyable, Engine {
             finish(step, result, at: now)
         case .renewed(let identity, let role): renew(identity, role, at: now)
         case .stored(let fault): if let line = storage.note(fault, at: now) { put(.log(line)) }
-        case .node(let input): node?.handle(input, at: now)
+        case .node(let input):
+            node?.handle(input, at: now)
+            if case .facts = input { lasting.look(at: retries, now) }
         case .managerChanged: manager?.noteChange()
         case .manager(let view):
             let demotesOthers = waiters.contains { $0.goal == .alone }
@@ -101,6 +107,20 @@ package struct NodeLifecycle: ~Copyable, Engine {
     }
 
     package mutating func next() -> Output? { outputs.popFirst() }
+
+    private var retries: [RetriedStep] {
+        var all = ask { $0.retries } ?? []
+        // A worker's trouble with its session is shown at once; a manager's comes with each election.
+        guard let view = manager?.view else { return all }
+        all += view.complaints.map { RetriedStep(subject: $0, problem: NodeProblem(.swarm, $0)) }
+        if view.leader == nil {
+            all.append(RetriedStep(subject: "leader", problem: .noQuorum))
+        } else if let trouble = ask({ $0.trouble }) {
+            let problem = NodeProblem(.managerPort, "swarm: \(trouble)")
+            all.append(RetriedStep(subject: "session", problem: problem))
+        }
+        return all
+    }
 
     /// Reads from the node that runs; optional chaining would consume it.
     func ask<Answer>(_ question: (borrowing ActiveNode) -> Answer?) -> Answer? {

@@ -8,6 +8,7 @@ import LinuxSystem
 import Logging
 import NameServer
 import Names
+import Node
 import NodeStore
 import UnixSignals
 
@@ -98,7 +99,7 @@ package struct Daemon: Sendable {
         )
         let services = DaemonServices(api: api, reload: reload, balance: balance, ends: ends)
         let problems = try await loop.perform { state in Reports.problems(state) }
-        for problem in problems { logger.warning("\(problem)") }
+        for problem in problems { logger.warning("\(problem.text)") }
         StandardStream.output.write(
             "ready node=\(configuration.nodeName) socket=\(configuration.api.socket)"
                 + " version=\(WaggleVersion.text)\n"
@@ -220,8 +221,10 @@ package struct Daemon: Sendable {
         switch request.path {
         case ["metrics"]:
             let reading = await swarm.host.around.gossip.service?.reading()
-            let part = swarm.reading()
-            let text = try? await loop.perform { state in MetricsText.text(state, reading, part) }
+            let (part, problems) = (swarm.reading(), await swarm.problems().count)
+            let text = try? await loop.perform { state in
+                MetricsText.text(state, reading, part, problems: problems)
+            }
             return text.map { .text($0) } ?? .failure(503, "the daemon is stopping")
         case ["healthz"]:
             // An answer from the control thread proves that it runs and is not blocked by the

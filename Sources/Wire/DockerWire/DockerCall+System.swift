@@ -124,7 +124,7 @@ extension DockerCall {
 
     private var warnings: [String] {
         let problem = node.taskProblem == "" ? node.machine.engineProblem : node.taskProblem
-        let others = node.networkWarnings + (node.diskProblem == "" ? [] : [node.diskProblem])
+        let others = node.problems.filter { $0 != node.taskProblemText }
         return (problem == "" ? [] : ["WARNING: This node runs no tasks: \(problem)"])
             + others.map { "WARNING: \($0)" } + managerWarnings
     }

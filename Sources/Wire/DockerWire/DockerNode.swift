@@ -55,8 +55,8 @@ package struct DockerNode: Sendable {
     package var problem = ""
     /// Why this member cannot run tasks; empty if it can.
     package var taskProblem = ""
-    /// Faults of the node's networks that do not keep tasks from running.
-    package var networkWarnings: [String] = []
+    /// The node's list of problems; only `docker info` needs it.
+    package var problems: [String] = []
     /// Why this manager has little room for its Raft log; empty if it has enough.
     package var diskProblem = ""
     package var id: NodeID?
@@ -74,6 +74,9 @@ package struct DockerNode: Sendable {
     package var zoneRule: @Sendable (String) -> String? = { _ in nil }
 
     package init() {}
+
+    /// `taskProblem` as it is on the list of problems.
+    package var taskProblemText: String { "this node cannot run tasks: \(taskProblem)" }
 
     /// Whether a leader is known that can write to the cluster's state.
     package var hasLeader: Bool { managers.contains { $0.isLeader } }

@@ -37,6 +37,12 @@ package struct Diagnosis: Sendable {
         closed(.gossip, 7946, "udp", pairs { $0.isHeardByGossip == false }.map { ($0.to, $0.from) })
         checkPaths()
         checkForwarding()
+        // A node's own list only says that gossip is silent; the probes have found out why.
+        let listed = Set(nodes.indices.flatMap { machine($0).knownFindings(of: nodes[$0].name) })
+        if findings.contains(where: { !listed.contains($0) && [.node, .gossip].contains($0.check) })
+        {
+            findings.removeAll { $0.check == .gossip && listed.contains($0) }
+        }
     }
 
     private func result(_ from: Int, _ to: Int) -> PeerResult? {

@@ -41,9 +41,13 @@ package struct MachineState: Hashable, Sendable, Codable {
 
     package init() {}
 
+    func knownFindings(of node: String) -> [Finding] {
+        known.map { Finding(node, $0.check, $0.problem, fix: $0.fix) }
+    }
+
     /// The faults that need no other node.
     package func findings(of node: String) -> [Finding] {
-        var all = known.map { Finding(node, $0.check, $0.problem, fix: $0.fix) }
+        var all = knownFindings(of: node)
         func add(_ check: Finding.Check, _ problem: String, fix: String) {
             all.append(Finding(node, check, problem, fix: fix))
         }

@@ -188,6 +188,7 @@ struct StandaloneRun {
     ) {
         doubt()
         attempts.failures += 1
+        attempts.cause = step.failurePrefix + failure.message
         attempts.notBefore = now.advanced(
             milliseconds: rules.pause(afterFailures: attempts.failures)
         )

@@ -20,6 +20,13 @@ struct StandaloneWork {
     private(set) var nextWake: Moment?
     var outputs: [Work.Output] = []
 
+    /// The containers with a step that is being repeated, and the causes.
+    var retries: [(task: TaskID, text: String)] {
+        runs.compactMap { id, run in
+            run.attempts.cause.map { (id, "container \(run.task.container.prefix(12)): \($0)") }
+        }
+    }
+
     /// Takes all standalone containers of the node.
     mutating func take(_ tasks: [StandaloneTask]) {
         let wanted = Set(tasks.map(\.id))
@@ -116,7 +123,7 @@ struct StandaloneWork {
             run.reported = report
             outputs.append(.standalone(id, report))
         }
-        guard let step else { return }
+        guard let step else { return run.attempts.cause = nil }
         if now < run.attempts.notBefore { return wake(at: run.attempts.notBefore) }
         number += 1
         let limit = now.advanced(milliseconds: rules.limitMilliseconds(step))

@@ -37,6 +37,7 @@ extension TaskRun {
         if case .look = running.step {
             // A look says nothing about the step that failed before it.
             attempts.failedLooks = 0
+            if attempts.failures == 0 { attempts.cause = nil }
             return
         }
         attempts = Attempts()
@@ -72,6 +73,7 @@ extension TaskRun {
         }
         if failure.kind != .passing { giveUp(step) }
         if case .look = step { attempts.failedLooks += 1 } else { attempts.failures += 1 }
+        attempts.cause = step.failurePrefix + failure.message
         let pause = rules.pause(afterFailures: max(attempts.failures, attempts.failedLooks))
         attempts.notBefore = now.advanced(milliseconds: pause)
         guard step.isForward, end == nil else { return }
@@ -150,6 +152,21 @@ extension Work.Step {
         case .serve: "starting the task's resolver failed: "
         case .announce: "announcing the task's names failed: "
         default: ""
+        }
+    }
+
+    /// What begins the cause of a step that is repeated.
+    var failurePrefix: String {
+        switch self {
+        case .look: "inspecting the container failed: "
+        case .pull: "pulling the image failed: "
+        case .createNetworkContainer, .create: "creating the container failed: "
+        case .drain: "withdrawing the names failed: "
+        case .stop: "stopping the container failed: "
+        case .unwire: "disconnecting the networks failed: "
+        case .removeNetworkContainer, .removeContainer: "removing the container failed: "
+        case .removeFiles: "removing the secrets failed: "
+        case .start, .wire, .serve, .announce: errorPrefix
         }
     }
 

@@ -59,6 +59,8 @@ struct TaskRun {
     struct Attempts {
         var failures = 0
         var failedLooks = 0
+        /// Why the step is repeated; nil once it has succeeded or is no longer needed.
+        var cause: String?
         /// No step begins before.
         var notBefore = Moment.zero
         /// When the running task was withdrawn from other nodes.

@@ -102,6 +102,15 @@ package struct Work: ~Copyable, Engine {
     /// The status of a task as this node knows it.
     package func status(of task: TaskID) -> TaskStatus? { runs[task]?.status }
 
+    /// The tasks and standalone containers with a step that is being repeated, and the causes.
+    package var retries: [(task: TaskID, text: String)] {
+        guard case .here = link else { return [] }
+        // Unordered: the result is sorted.
+        let failing = runs.values.filter { $0.attempts.cause != nil }.sorted { $0.id < $1.id }
+        return failing.map { ($0.id, "task \($0.name ?? "\($0.id)"): \($0.attempts.cause ?? "")") }
+            + standalone.retries
+    }
+
     // MARK: Engine
 
     package mutating func handle(_ input: consuming Input, at now: Moment) {
@@ -362,6 +371,7 @@ package struct Work: ~Copyable, Engine {
             run.reporting.since = now
             reports.add(&run)
         }
+        if step == nil { run.attempts.cause = nil }
         runs[id] = run.isOver ? nil : run
         if run.isOver, let returned = run.reporting.returned { take(returned, at: now) }
         guard let step, !run.isParked || !step.isForward else { return }

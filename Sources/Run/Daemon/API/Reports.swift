@@ -5,6 +5,7 @@ import HTTPAPI
 import LinuxSystem
 import NameServer
 import Names
+import Node
 
 /// The documents of the GET routes, made from the state.
 enum Reports {
@@ -25,30 +26,29 @@ enum Reports {
         report.upstreams = state.publication.routes.defaults.map { $0.text }
         report.index = state.waiters.index
         report.gossip = state.gossip.plane
-        report.problems = problems(state)
         return report
     }
 
-    /// Current problems, one sentence each.
-    static func problems(_ state: borrowing ControlState) -> [String] {
-        var list: [String] = []
+    /// The part of the node's problems that the control thread knows.
+    static func problems(_ state: borrowing ControlState) -> [NodeProblem] {
+        var list: [NodeProblem] = []
+        func add(_ check: Finding.Check, _ text: String) { list.append(NodeProblem(check, text)) }
         for hosted in sorted(state.keeper.sandboxes) {
             for error in [hosted.error, hosted.filesError].compactMap({ $0 }) {
-                list.append("sandbox \(hosted.sandbox.name): \(error)")
+                add(.node, "sandbox \(hosted.sandbox.name): \(error)")
             }
         }
         for (path, error) in state.keeper.stuckFiles.sorted(by: { $0.key < $1.key }) {
-            list.append("\(path): cannot restore the original content: \(error)")
+            add(.node, "\(path): cannot restore the original content: \(error)")
         }
         if state.publication.routes.defaults.isEmpty {
-            list.append("no upstreams: only local names resolve")
+            add(.upstreams, "no upstreams: only local names resolve")
         }
         if let error = state.saved.problem {
-            list.append("state directory: \(error); free space there, or check its disk")
+            add(.disk, "state directory: \(error); free space there, or check its disk")
         }
-        list += state.gossip.problems
-        list += state.gossip.tables.problems
-        list += state.configuration.notYetBuilt
+        for text in state.gossip.problems + state.gossip.tables.problems { add(.gossip, text) }
+        for text in state.configuration.notYetBuilt { add(.node, text) }
         return list
     }
 

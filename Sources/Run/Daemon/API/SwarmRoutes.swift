@@ -67,11 +67,9 @@ struct SwarmRoutes: Sendable {
         let overview = SwarmOverview(swarm.manager?.state ?? ClusterState(), node)
         var json = overview.json(events: swarm.manager?.events.events(after: 0).0 ?? [])
         json["node"] = .string(node.machine.name)
-        let problems =
-            (node.hasLeader ? [] : ["the swarm has lost its quorum"]) + [
-                node.problem, node.taskProblem,
-            ]
-        json["problems"] = .strings(problems.filter { $0 != "" } + node.networkWarnings)
+        // The page shows an outdated state without a leader, and says so at once.
+        let listed = await swarm.problems(of: node).filter { $0 != .noQuorum }
+        json["problems"] = .strings(((node.hasLeader ? [] : [.noQuorum]) + listed).map(\.text))
         return json
     }
 

@@ -7,6 +7,7 @@ import Journal
 import LinuxSystem
 import Logging
 import Manager
+import Node
 import Raft
 import RaftNode
 import SwarmCore
@@ -58,6 +59,7 @@ struct DockerRoutes: Sendable {
         }
         var node = await swarm.node()
         if docker.method == "POST" { node.socketDirectories = swarm.host.around.socket.directories }
+        if docker.path == ["info"] { node.problems = await swarm.problems(of: node).map(\.text) }
         node.zoneRule = MachineFacts.zoneRule
         var ids = IDGenerator(seed: KernelRandom.uint64())
         let answer = DockerAPI.answer(

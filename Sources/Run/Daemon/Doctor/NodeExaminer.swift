@@ -50,32 +50,13 @@ struct NodeExaminer: Sendable {
         }
         (machine.version, machine.engineProblem) = (WaggleVersion.text, engine)
         machine.silentUpstreams = await upstreams
-        func add(_ check: Finding.Check, _ problem: String, fix: String) {
-            // The daemon's own texts end with what to do.
-            let parts = problem.split(separator: "; ", maxSplits: 1).map { String($0) }
-            machine.known.append(
-                Finding("", check, parts.first ?? "", fix: parts.dropFirst().first ?? fix)
-            )
-        }
-        let log = "journalctl -u waggle"
-        if machine.hasIPRoute, machine.nftables != nil {
-            for clash in await networks?.plane.clashes() ?? [] {
-                add(.subnets, networks?.named(clash) ?? "", fix: log)
-            }
-            let problems =
-                [networks?.problem].compactMap { $0 }
-                + (networks?.plane.warnings ?? []).map { "\($0)" }
-            for problem in problems + (networks?.tasks.relay.problems ?? []) {
-                add(.firewall, problem, fix: log)
-            }
-        }
-        if member?.identity.isOverdue == true {
-            add(
-                .certificate,
-                "its certificate was not renewed in time, and expires soon",
-                fix: "docker swarm ca --rotate"
-            )
-        }
+        // The doctor has better evidence of these, and names a missing tool instead of its effects.
+        let hasTools = machine.hasIPRoute && machine.nftables != nil
+        let probed: [Finding.Check] =
+            [.quorum, .vxlan] + (engine == nil ? [] : [.engine])
+            + (hasTools ? [] : [.subnets, .firewall])
+        let problems = await around.problems.value?() ?? []
+        machine.known = problems.filter { !probed.contains($0.check) }.map(\.finding)
         return machine
     }
 

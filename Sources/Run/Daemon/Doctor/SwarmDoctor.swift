@@ -34,7 +34,9 @@ struct SwarmDoctor: Sendable {
             if let state, node.managers.count(where: \.isReachable) * 2 > node.managers.count {
                 (names, findings) = await examine(state, manager, node)
             } else {
-                findings = await alone(node) + [quorum(node, manager.state)]
+                // Managers that are away also explain why gossip is silent.
+                findings = await alone(node).filter { $0.check != .gossip }
+                findings.append(quorum(node, manager.state))
             }
         } else {
             findings = await alone(node)
@@ -58,38 +60,16 @@ struct SwarmDoctor: Sendable {
         let (name, machine) = (node.machine.name, await examiner.machine())
         var findings = machine.findings(of: name)
         if !machine.droppingChains.isEmpty { findings.append(machine.forwardingFinding(of: name)) }
-        switch node.membership {
-        case .locked:
-            findings.append(
-                Finding(name, .swarm, "the swarm is locked", fix: "docker swarm unlock")
-            )
-        case .pending(let why):
-            findings.append(Finding(name, .swarm, why, fix: "journalctl -u waggle"))
-        case .worker where node.problem != "":
-            findings.append(
+        guard node.membership == .worker, let paths = swarm.networks?.paths else { return findings }
+        return findings
+            + paths.broken.sorted { $0.key < $1.key }.map { path, fault in
                 Finding(
                     name,
-                    .managerPort,
-                    node.problem,
-                    fix: "waggle doctor on a manager, which needs port 2377/tcp open"
-                )
-            )
-        case .worker:
-            guard let paths = swarm.networks?.paths else { break }
-            for (path, fault) in paths.broken.sorted(by: { $0.key < $1.key }) {
-                let problem = "\(paths.name(of: path)) is broken: \(fault.rawValue)"
-                findings.append(
-                    Finding(
-                        name,
-                        path.isEncrypted ? .wireguard : .vxlan,
-                        problem,
-                        fix: "waggle doctor on a manager"
-                    )
+                    path.isEncrypted ? .wireguard : .vxlan,
+                    "\(paths.name(of: path)) is broken: \(fault.rawValue)",
+                    fix: "waggle doctor on a manager"
                 )
             }
-        case .inactive, .manager: break
-        }
-        return findings
     }
 
     private func quorum(_ node: DockerNode, _ state: ClusterState) -> Finding {

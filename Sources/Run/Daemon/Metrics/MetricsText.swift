@@ -14,8 +14,9 @@ struct MetricsText {
 
     static func text(
         _ state: borrowing ControlState,
-        _ gossip: GossipReading? = nil,
-        _ swarm: SwarmReading? = nil
+        _ gossip: GossipReading?,
+        _ swarm: SwarmReading?,
+        problems: Int
     ) -> String {
         var text = MetricsText(workers: state.server.counters)
         let workerTotals = WorkerTotals(state.server.look())
@@ -34,7 +35,7 @@ struct MetricsText {
             )
         }
         if let swarm { text.write(swarm) }
-        text.writeStatus(Reports.status(state))
+        text.writeStatus(Reports.status(state), problems: problems)
         return text.writer.text
     }
 
@@ -290,13 +291,13 @@ struct MetricsText {
         )
     }
 
-    private mutating func writeStatus(_ status: StatusReport) {
+    private mutating func writeStatus(_ status: StatusReport, problems: Int) {
         for (name, value, help) in [
             ("waggle_sandboxes", status.sandboxCount, "Sandboxes."),
             ("waggle_endpoints", status.endpointCount, "Endpoints."),
             ("waggle_networks", status.networkCount, "Networks this node is attached to."),
             ("waggle_names", status.nameCount, "Local names."),
-            ("waggle_problems", status.problems.count, "Current problems."),
+            ("waggle_problems", problems, "Current problems."),
             ("waggle_uptime_seconds", status.uptimeSeconds, "Seconds since the daemon started."),
         ] {
             writer.family(name, .gauge, help, [Sample([], value)])

@@ -29,17 +29,19 @@ extension SwarmManager {
         }
     }
 
+    /// Why this manager and others do not talk to each other.
+    var complaints: [String] {
+        raft.status.faults.sorted { $0.key < $1.key }.compactMap { id, fault in
+            // `docker node ls` shows managers that are off.
+            if case .system = fault { return nil }
+            return "manager \(name(id)) is unreachable: \(fault)"
+        }
+    }
+
     fileprivate var news: [String] {
-        let status = raft.status
-        return (problem.map { [$0] } ?? [])
-            + (diskProblem.map { [$0] } ?? [])
-            + status.advice(in: log.consensus)
-            + status.faults.compactMap { id, fault in
-                // `docker node ls` shows managers that are off.
-                if case .system = fault { return nil }
-                return "manager \(name(id)) is unreachable: \(fault)"
-            }
-            + status.news.compactMap { id, news in
+        [problem, diskProblem].compactMap { $0 } + raft.status.advice(in: log.consensus)
+            + complaints
+            + raft.status.news.compactMap { id, news in
                 guard case .lostData(let stored, let left) = news else { return nil }
                 return
                     "manager \(name(id)) lost entries \(left.raw + 1) to \(stored.raw) of its log "

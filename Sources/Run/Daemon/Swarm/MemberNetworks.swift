@@ -56,12 +56,7 @@ final class MemberNetworks: NodeNetworks {
 
     /// The problem with its network's name in place of the id.
     func named(_ problem: OverlayProblem) -> String {
-        guard case .network(let id) = problem.subject,
-            let network = SwarmCore.NetworkID("\(id)").flatMap({
-                node.orders.value.assignment?.networks[$0]
-            })
-        else { return "\(problem)" }
-        return "network \(network.name): \(problem.reason)"
+        (node.orders.value.assignment ?? Assignment()).describe(problem)
     }
 
     func release() async { await standalone.leaveSwarm() }

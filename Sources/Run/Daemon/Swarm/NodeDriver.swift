@@ -82,6 +82,8 @@ package final class NodeDriver: Sendable {
         var phase = NodeLifecycle.Phase.starting
         /// Why its manager does not run, or its certificate is not stored.
         var problem: String?
+        /// What has been retried for ten seconds.
+        var lasting: [NodeProblem] = []
         var manager: SwarmManager?
         var parts: NodeParts?
     }

@@ -79,6 +79,7 @@ struct NodeLoop: ~Copyable {
             NodeDriver.Status(
                 phase: engine.phase,
                 problem: engine.problem ?? engine.storageProblem,
+                lasting: engine.lastingProblems,
                 manager: manager,
                 parts: node?.parts
             )
@@ -137,7 +138,8 @@ struct NodeLoop: ~Copyable {
             case .node(let output): execute(output)
             case .lookAtManager:
                 guard let manager else { continue }
-                let view = manager.look()
+                var view = manager.look()
+                view.complaints = manager.complaints
                 reports.tell(of: manager, logger)
                 engine.handle(.manager(view), at: Clock.now())
             case .manage(let number, let chores):

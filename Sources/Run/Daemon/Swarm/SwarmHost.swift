@@ -25,6 +25,8 @@ final class SwarmHost: NodeHost {
         let socket: MountedSocket
         let devices: NodeDevices
         let logger: Logger
+        /// Makes the node's list of problems.
+        let problems = Late<@Sendable () async -> [NodeProblem]>()
     }
 
     let around: Surroundings

@@ -35,36 +35,28 @@ extension SwarmService {
         return reading
     }
 
-    /// Adds the node's part in a swarm, and its engine, to `waggle status`.
+    /// Adds the node's problems, its part in a swarm and its engine to `waggle status`.
     func describe(in report: inout StatusReport) async {
         let node = await node()
         report.engine.socket = settings.engineSocket
         if node.machine.engineVersion != "" { report.engine.version = node.machine.engineVersion }
         if node.machine.engineProblem != "" { report.engine.problem = node.machine.engineProblem }
-        if node.taskProblem != "" {
-            report.problems.append("this node cannot run tasks: \(node.taskProblem)")
-        }
-        report.problems += node.networkWarnings
-        if node.diskProblem != "" { report.problems.append(node.diskProblem) }
+        report.problems = await problems(of: node).map(\.text)
         switch node.membership {
         case .inactive: return
-        case .pending(let why):
+        case .pending:
             report.swarm.state = "pending"
             report.cluster = .failed
-            report.problems.append("swarm: \(why)")
             return
         case .locked:
             report.swarm.state = "locked"
             report.swarm.role = "manager"
             report.cluster = .failed
-            report.problems.append("swarm: it is locked; enter its key with 'docker swarm unlock'")
             return
         case .worker, .manager: report.swarm.state = "active"
         }
         report.cluster = .serving
-        if node.problem != "" { report.problems.append("swarm: \(node.problem)") }
         report.swarm.role = node.membership == .worker ? "worker" : "manager"
-        for clash in await networks?.plane.clashes() ?? [] { report.problems.append("\(clash)") }
         let tasks = node.containers.assignment.allTasks.filter { $0.isLive && !$0.isAttachment }
         report.swarm.runningTasks = tasks.count { $0.observed == .running }
         report.swarm.startingTasks = tasks.count - report.swarm.runningTasks

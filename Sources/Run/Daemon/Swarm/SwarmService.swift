@@ -23,6 +23,7 @@ final class SwarmService: Sendable {
         self.settings = settings
         self.host = host
         driver = try NodeDriver(settings, host: host, logger: host.around.logger)
+        host.around.problems.set { [weak self] in await self?.problems() ?? [] }
     }
 
     var engineLink: EngineLink { host.around.engine }
@@ -81,9 +82,6 @@ final class SwarmService: Sendable {
             node.id = member.id
             node.address = member.host.map { "\($0)" } ?? member.address
             node.taskProblem = status.parts?.problem ?? ""
-            node.networkWarnings = networks?.plane.warnings.map { "\($0)" } ?? []
-            node.networkWarnings += networks?.tasks.relay.problems ?? []
-            node.networkWarnings += networks?.paths.problems ?? []
             node.diskProblem = status.manager?.diskProblem ?? ""
         }
         switch status.phase {

@@ -1,0 +1,63 @@
+import Agent
+import DataPlane
+import DockerWire
+import Manager
+import Node
+import Overlay
+import SwarmCore
+
+/// The node's one list of problems.
+extension SwarmService {
+    /// Everything that is wrong on this node, each once.
+    func problems() async -> [NodeProblem] { await problems(of: node()) }
+
+    /// The same, for a caller that has the result of `node()`.
+    func problems(of node: DockerNode) async -> [NodeProblem] {
+        let status = driver.status
+        let names = try? await host.around.loop.perform { Reports.problems($0) }
+        var all = names ?? []
+        if node.taskProblem != "" {
+            all.append(NodeProblem(taskCheck(status), node.taskProblemText))
+        }
+        if node.diskProblem != "" { all.append(NodeProblem(.disk, node.diskProblem)) }
+        all += await networkProblems() + membershipProblems(node, status) + status.lasting
+        var seen: Set<String> = []
+        return all.filter { seen.insert($0.text).inserted }
+    }
+
+    private func taskCheck(_ status: NodeDriver.Status) -> Finding.Check {
+        if status.parts?.agent?.status.problem != nil { return .engine }
+        return networks?.problem == nil ? .disk : .firewall
+    }
+
+    private func networkProblems() async -> [NodeProblem] {
+        guard let networks else { return [] }
+        let rules = networks.plane.warnings.map(networks.named) + networks.tasks.relay.problems
+        return await networks.plane.clashes().map { NodeProblem(.subnets, networks.named($0)) }
+            + rules.map { NodeProblem(.firewall, $0) }
+            + networks.paths.problems.map { NodeProblem(.vxlan, $0) }
+    }
+
+    private func membershipProblems(
+        _ node: DockerNode,
+        _ status: NodeDriver.Status
+    ) -> [NodeProblem] {
+        var texts: [String] = []
+        switch node.membership {
+        case .inactive: break
+        case .locked: texts = ["it is locked; enter its key with 'docker swarm unlock'"]
+        case .pending(let why): texts = [why]
+        case .worker: texts = [status.problem ?? ""]
+        case .manager: texts = [node.problem, status.problem ?? ""]
+        }
+        var all = texts.filter { $0 != "" }.map { NodeProblem(.swarm, "swarm: \($0)") }
+        if node.membership == .worker, node.problem != "" {
+            all.append(NodeProblem(.managerPort, "swarm: \(node.problem)"))
+        }
+        if status.phase.activeMember?.identity.isOverdue == true {
+            let text = "the node's certificate was not renewed in time, and expires soon"
+            all.append(NodeProblem(.certificate, "\(text); docker swarm ca --rotate"))
+        }
+        return all
+    }
+}
