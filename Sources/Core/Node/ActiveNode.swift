@@ -23,6 +23,8 @@ package struct ActiveNode: ~Copyable {
         case network(NetworkUpkeep.Input)
         /// The answer to `look`.
         case facts(NodeFacts)
+        /// Why a write of the orders has failed; nil only after `storeAll` has succeeded.
+        case stored(NodeFault?)
     }
 
     package enum Output: Sendable {
@@ -32,6 +34,8 @@ package struct ActiveNode: ~Copyable {
         case storeTasks(Assignment)
         /// Add the statuses to the stored tasks; the assignment has them already.
         case storeStatuses([TaskStatusReport], Assignment)
+        /// Store the swarm and the tasks again, and answer with `stored`.
+        case storeAll(NodeOrders)
         /// The orders for the following steps and jobs.
         case publish(NodeOrders)
         /// Anything that is not for managers.
@@ -61,6 +65,7 @@ package struct ActiveNode: ~Copyable {
     private var work: Work?
     private var network: NetworkUpkeep
     private var orders: NodeOrders
+    private var storage = OrderStorage()
     private var turn = Turn()
     /// Why the container engine cannot be used.
     private(set) var engineProblem: String?
@@ -132,6 +137,9 @@ package struct ActiveNode: ~Copyable {
     /// What is being tried again.
     var retries: [RetriedStep] {
         var all = network.retries(orders.assignment ?? Assignment())
+        if let problem = storage.problem {
+            all.append(RetriedStep(subject: "orders", problem: problem))
+        }
         switch work {
         case .some(let work):
             all += work.retries.map {
@@ -172,6 +180,8 @@ package struct ActiveNode: ~Copyable {
             orders.trouble = reason
             turn.hasOrders = true
         case .closed: isTelling = false
+        case .stored(let fault):
+            if let line = storage.note(fault, at: now) { outputs.append(.log(line)) }
         case .work(let input):
             if case .connected = input {
                 engineProblem = nil
@@ -207,12 +217,18 @@ package struct ActiveNode: ~Copyable {
         work?.wakeIfDue(at: now)
         collect(at: now)
         commit(at: now, calendar: calendar)
+        if storage.takeAttempt(at: now) { outputs.append(.storeAll(orders)) }
         for job in network.jobs(orders, at: now) { outputs.append(.network(job)) }
     }
 
     var nextWake: Moment {
         if !turn.isEmpty { return .zero }
-        let next = min(session.nextWake?.moment ?? .distantFuture, nextLook, network.nextWake)
+        let next = min(
+            session.nextWake?.moment ?? .distantFuture,
+            nextLook,
+            network.nextWake,
+            storage.nextAttempt
+        )
         switch work {
         case .some(let work): return min(next, work.nextWake?.moment ?? .distantFuture)
         case .none: return next

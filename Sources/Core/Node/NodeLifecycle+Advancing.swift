@@ -27,9 +27,10 @@ extension NodeLifecycle {
         case .recovering(_, let member, let new?): return begin(.checkRecovery(member, new))
         case .recovering(_, let member, nil): return isStopped() && begin(.recover(member))
         case .leaving(let id, let departure): return depart(id, departure, at: now)
-        case .failed:
-            _ = isStopped()
-            return false
+        case .failed(let member, _):
+            guard isStopped(), let member, isDue(steps.notBefore, at: now) else { return false }
+            phase = Phase(member)
+            return true
         case .stopping(let id):
             guard isStopped() else { return false }
             phase = .stopped

@@ -116,6 +116,8 @@ extension NodeLifecycle {
         switch (phase, step) {
         case (.starting, .read): giveUp(nil, fault)
         case (.worker(let member), .startNode), (.manager(let member, _), .startNode):
+            // The machine may be short of descriptors or memory for a while.
+            steps.notBefore = now.advanced(milliseconds: Rules.resume)
             giveUp(member, fault)
 
         case (.creating(let id, _), .prepare), (.joining(let id, _, _), .join),

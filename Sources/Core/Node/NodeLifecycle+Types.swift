@@ -122,6 +122,8 @@ extension NodeLifecycle {
         static let farewell: UInt64 = 2_000
         /// Before a failed step is repeated.
         static let retry: UInt64 = 1_000
+        /// Before a node that could not start tries again.
+        static let resume: UInt64 = 30_000
         /// For which the leader does not list a manager before it asks for a new place.
         static let unlisted: UInt64 = 5_000
     }

@@ -1,3 +1,4 @@
+import Base
 import Gossip
 import GossipNode
 import HTTPAPI
@@ -40,6 +41,8 @@ actor TableClocks {
     static let seconds: Int64 = 5
     /// The maximum number of addresses, by which the next start finds the others again.
     private static let membersMax = 8
+    /// The saves after which the members are compared in any case.
+    private static let membersTurns = 12
 
     private let files: GossipFiles
     private let node: GossipNode
@@ -47,6 +50,7 @@ actor TableClocks {
     private var kept: TableTimes?
     private let isOfSwarm: Bool
     private var aliveCount = 1
+    private var turns = 0
 
     init(_ files: GossipFiles, _ node: GossipNode, isOfSwarm: Bool, _ logger: Logger) {
         self.files = files
@@ -70,10 +74,7 @@ actor TableClocks {
         guard let counts = try? await GossipNode.answer({ self.node.counts($0) }),
             let tables = counts.tables
         else { return }
-        if isOfSwarm, counts.alive != aliveCount {
-            aliveCount = counts.alive
-            await keepMembers()
-        }
+        if isOfSwarm { await keepMembers(alive: counts.alive) }
         let times = TableTimes(tables, isFinal: isFinal)
         if times == kept { return }
         do throws(SystemError) {
@@ -84,13 +85,19 @@ actor TableClocks {
         }
     }
 
-    private func keepMembers() async {
+    /// Members may also have changed their addresses while their number stayed the same.
+    private func keepMembers(alive: Int) async {
+        turns += 1
+        guard alive != aliveCount || turns.isMultiple(of: Self.membersTurns) else { return }
         let members = (try? await GossipNode.answer { self.node.members($0) }) ?? []
         let others = members.filter { $0.state == .alive && !$0.isOwn }.compactMap(\.address)
-        // A node that is alone looks for those that it knew last.
-        if others.isEmpty { return }
+        let addresses = Array(others.prefix(Self.membersMax))
         do throws(SystemError) {
-            try files.keep(members: Array(others.prefix(Self.membersMax)))
+            // A node that is alone looks for those that it knew last.
+            if !addresses.isEmpty, addresses != files.members() {
+                try files.keep(members: addresses)
+            }
+            aliveCount = alive
         } catch {
             logger.warning("the gossip members were not saved", metadata: ["error": "\(error)"])
         }

@@ -110,11 +110,18 @@ final class MemberNetworks: NodeNetworks {
         case .prepare: try await prepare()
         case .update(let plan): return try await update(plan)
         case .repair(let isWhole):
-            if isWhole { await prepareEncryption() }
+            if isWhole { await lookAgain() }
             return await plane.repair(isWhole ? .all : .host)
         case .admit(let task): tasks.admit(task)
         }
         return nil
+    }
+
+    /// Repeats what may have failed or changed since the start.
+    private func lookAgain() async {
+        await prepareEncryption()
+        storeGatewaySubnet()
+        tasks.names.declareServices()
     }
 
     private func prepareEncryption() async {
@@ -219,6 +226,13 @@ final class MemberNetworks: NodeNetworks {
         if let former {
             logger.warning("the gateway bridge moved from \(former), which is in use, to \(subnet)")
         }
+        storeGatewaySubnet()
+    }
+
+    private func storeGatewaySubnet() {
+        guard let subnet = plane.tables.gateway?.address.subnet,
+            subnet != around.folder.gatewaySubnet
+        else { return }
         do {
             try around.folder.write(gatewaySubnet: subnet)
         } catch {

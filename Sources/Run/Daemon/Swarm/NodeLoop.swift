@@ -21,8 +21,6 @@ struct NodeLoop: ~Copyable {
         var link: ManagerLink?
         var orders: StoredOrders?
         var tls: NodeDescription.TLS?
-        /// On a full disk, small changes may succeed between failures; one warning a minute is enough.
-        var nextWarning = Moment.zero
     }
 
     private let steps: NodeSteps
@@ -163,6 +161,11 @@ struct NodeLoop: ~Copyable {
         case .storeSwarm(let swarm): store { try $0?.store(swarm) }
         case .storeTasks(let tasks): store { try $0?.store(tasks) }
         case .storeStatuses(let statuses, let tasks): store { try $0?.store(statuses, of: tasks) }
+        case .storeAll(let orders):
+            store(isComplete: true) { stored in
+                if let swarm = orders.swarm { try stored?.store(swarm) }
+                if let tasks = orders.assignment { try stored?.store(tasks) }
+            }
         case .publish(let orders): parts.node.orders.publish(orders)
         case .work(let output): parts.agent?.perform(output)
         case .network(let job): parts.begin(job)
@@ -174,20 +177,19 @@ struct NodeLoop: ~Copyable {
         }
     }
 
-    private mutating func store(_ write: (inout StoredOrders?) throws -> Void) {
+    private mutating func store(
+        isComplete: Bool = false,
+        _ write: (inout StoredOrders?) throws -> Void
+    ) {
         guard var running = node.take() else { return }
+        var fault: NodeFault?
         do {
             try write(&running.orders)
         } catch {
-            if running.nextWarning <= Clock.now() {
-                running.nextWarning = Clock.now().advanced(milliseconds: 60_000)
-                logger.warning(
-                    "the node's tasks are not stored; after a restart it waits for a manager",
-                    metadata: ["why": "\(error)"]
-                )
-            }
+            fault = NodeFault(error)
         }
         node = consume running
+        if isComplete || fault != nil { engine.handle(.node(.stored(fault)), at: Clock.now()) }
     }
 
     private mutating func store(_ member: Member) {

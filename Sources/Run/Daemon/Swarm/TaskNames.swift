@@ -28,7 +28,7 @@ final class TaskNames: Sendable {
     func declareServices() {
         let names = node.orders.value.assignment?.names.map(\.value) ?? []
         if declared.withLock({ $0 == names }) { return }
-        // If the control thread refuses, the next change of the node's tasks tries again.
+        // If the control thread refuses, the next change or repair tries again.
         try? loop.later { [self] state in declareServices(in: &state) }
     }
 
