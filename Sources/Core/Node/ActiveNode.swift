@@ -120,6 +120,8 @@ package struct ActiveNode: ~Copyable {
 
     /// The managers that the node knows, such as `10.0.0.1:2377`.
     var managers: [String] { session.managers }
+    /// The address that the node has started with.
+    var address: String? { member?.address }
     var isConnected: Bool { session.isOpen }
     var trouble: String? { orders.trouble }
     var hasAssignment: Bool { orders.assignment != nil && !turn.hasTasks }
@@ -200,6 +202,7 @@ package struct ActiveNode: ~Copyable {
             }
         case .facts(let facts):
             network.isBlocked = facts.problem != nil
+            if let addresses = facts.addresses { network.noteTunnel(mtu: addresses.tunnelMTU) }
             if let description = facts.description(isNew: isNew) {
                 session.handle(.described(description), at: now)
             }

@@ -15,6 +15,8 @@ package struct Member: Hashable, Sendable {
     package var dataPath: IPAddress?
     /// Whether the operator chose the address; otherwise it follows the machine's.
     package var isAddressChosen = true
+    /// Those of `addresses` that the machine has had; a router translates the others.
+    package var localAddresses: [IPAddress] = []
     /// The managers that the node joined; empty for the one that created the swarm.
     package var managers: [String] = []
 
@@ -32,6 +34,10 @@ package struct Member: Hashable, Sendable {
     package var host: IPAddress? { SocketEndpoint(address)?.address }
     /// This node's end of the tunnels between containers.
     package var tunnel: IPAddress? { dataPath ?? host }
+    /// The addresses at which other machines reach this node.
+    package var addresses: [IPAddress] {
+        [host, dataPath == host ? nil : dataPath].compactMap { $0 }.filter { !$0.isLoopback }
+    }
 }
 
 /// The log that managers continue, and one manager's place in it.

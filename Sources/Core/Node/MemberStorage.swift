@@ -20,9 +20,9 @@ struct MemberStorage {
         let old = problem
         guard let fault else {
             (hasNewRole, problem, nextAttempt) = (false, nil, .distantFuture)
-            return old.map { _ in NodeLog(.info, "the node's new certificate is stored") }
+            return old.map { _ in NodeLog(.info, "the node's certificate and address are stored") }
         }
-        let text = "cannot store the node's new certificate"
+        let text = "cannot store the node's new certificate or address"
         problem = "\(text): \(fault); free space in the state directory, or check its disk"
         nextAttempt = now.advanced(milliseconds: NodeLifecycle.Rules.retry)
         return problem == old ? nil : NodeLog(.error, "\(text); trying again", why: "\(fault)")

@@ -79,6 +79,8 @@ package struct NetworkUpkeep: Sendable {
     private var lanes = (gossip: Lane(), update: Lane(), repair: Lane())
     private var told = Told()
     private var isReady = false
+    /// The MTU of the interface for tunnels at the last look; nil before the first one.
+    private var tunnelMTU: Int??
     /// The newest backends, those of the last update that began, and of the last one that ended.
     private var backends: (new: Backends?, known: Backends?, applied: Backends?) = (nil, nil, nil)
     /// Tasks that wait for this node's confirmation, and since when.
@@ -116,6 +118,14 @@ package struct NetworkUpkeep: Sendable {
         guard isReady else { return }
         repairs.isWholeDue = true
         lanes.repair.wake()
+    }
+
+    /// `mtu`: that of the interface with the address for tunnels; nil while none has it.
+    mutating func noteTunnel(mtu: Int?) {
+        defer { tunnelMTU = .some(mtu) }
+        guard let old = tunnelMTU, mtu != nil, mtu != old else { return }
+        repairs.isWholeDue = true
+        if isReady { lanes.repair.wake() }
     }
 
     // MARK: Jobs

@@ -13,6 +13,8 @@ package struct NodeFacts: Sendable {
     package var problem: String?
     /// The node's root certificate and the issuer of its own.
     package var tls: NodeDescription.TLS?
+    /// Nil if they could not be read.
+    package var addresses: MachineAddresses?
 
     package init(machine: NodeDescription) { self.machine = machine }
 

@@ -18,6 +18,7 @@ extension NodeLifecycle {
         case .worker(let member):
             if node == nil { return begin(.startNode(member)) }
             if manager != nil { return begin(.stopManager) }
+            if ask({ $0.address }) != member.address { return begin(.stopNode) }
             // The leader's list of managers tells whether the stored role is outdated.
             if storage.hasNewRole || (storage.isRoleInDoubt && node?.unlistedSince == nil) {
                 return false
@@ -64,6 +65,7 @@ extension NodeLifecycle {
 
     private mutating func manage(_ member: Member, _ health: Health, at now: Moment) -> Bool {
         if node == nil { return begin(.startNode(member)) }
+        if manager == nil, ask({ $0.address }) != member.address { return begin(.stopNode) }
         if health == .running { return tend(member, at: now) }
         if manager != nil { return begin(.stopManager) }
         guard !storage.hasNewRole, isDue(steps.notBefore, at: now) else { return false }

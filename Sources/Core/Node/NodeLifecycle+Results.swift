@@ -22,6 +22,7 @@ extension NodeLifecycle {
         case (.startNode(let member), .orders(let orders)):
             let isNew = waiters.contains { $0.goal == .created || $0.goal == .joined }
             let seed = generator.next()
+            addresses = AddressWatch()
             node = ActiveNode(
                 member,
                 orders,
@@ -82,6 +83,7 @@ extension NodeLifecycle {
             guard member.isManager else { return refuseRecovery(id, member, .cannotRecover) }
             (member.address, member.dataPath) = (new.address, new.dataPath)
             (member.listen, member.isAddressChosen) = (new.listen, new.isAddressChosen)
+            member.localAddresses = []
             phase = .recovering(id, member, nil)
         case (.recovering(let id, _, nil), .recover, _), (.restoring(let id, _, _), .restore, _):
             phase = .starting

@@ -24,6 +24,7 @@ package struct NodeLifecycle: ~Copyable, Engine {
     /// Whether a manager's log is stored.
     var hasLog = false
     var storage = MemberStorage()
+    var addresses = AddressWatch()
     private var lasting = LastingProblems()
     var steps = Steps()
     var waiters: [Waiter] = []
@@ -56,6 +57,12 @@ package struct NodeLifecycle: ~Copyable, Engine {
     /// What has been retried for ten seconds, with its cause.
     package var lastingProblems: [NodeProblem] { node == nil ? [] : lasting.all }
 
+    /// The node's addresses that the machine no longer has, each with its repair.
+    package var lostAddresses: [NodeProblem] {
+        guard let member = phase.activeMember, node != nil else { return [] }
+        return addresses.problems(of: member, managers: ask { $0.managers.count } ?? 0)
+    }
+
     // MARK: Engine
 
     package mutating func handle(_ input: consuming Input, at now: Moment) {
@@ -72,7 +79,9 @@ package struct NodeLifecycle: ~Copyable, Engine {
         case .stored(let fault): if let line = storage.note(fault, at: now) { put(.log(line)) }
         case .node(let input):
             node?.handle(input, at: now)
-            if case .facts = input { lasting.look(at: retries, now) }
+            guard case .facts(let facts) = input else { break }
+            lasting.look(at: retries, now)
+            if let seen = facts.addresses { follow(seen) }
         case .managerChanged: manager?.noteChange()
         case .manager(let view):
             let demotesOthers = waiters.contains { $0.goal == .alone }
@@ -172,6 +181,26 @@ package struct NodeLifecycle: ~Copyable, Engine {
         steps.notBefore = .zero
         problem = nil
         phase = new
+    }
+
+    // MARK: Addresses
+
+    private mutating func follow(_ seen: MachineAddresses) {
+        guard phase.command == nil, let old = phase.activeMember, old.address == ask({ $0.address })
+        else { return }
+        let known = lostAddresses
+        if let member = addresses.look(at: seen, old) {
+            if case .manager(_, let health) = phase {
+                phase = .manager(member, health)
+            } else {
+                phase = .worker(member)
+            }
+            put(.store(member))
+            if member.address != old.address {
+                log(.warning, "the node moves from \(old.address) to \(member.address)")
+            }
+        }
+        for problem in lostAddresses where !known.contains(problem) { log(.error, problem.text) }
     }
 
     // MARK: Certificates

@@ -34,6 +34,8 @@ package final class DataPlane: Sendable {
         var isRunning = false
         /// Whether something has changed for which no caller waits.
         var isChanged = false
+        /// Whether another data plane may have taken over the kernel.
+        var isRetired = false
     }
 
     let settings: DataPlaneSettings
@@ -95,6 +97,15 @@ package final class DataPlane: Sendable {
         if let problem = problems.first { throw problem }
     }
 
+    /// Frees the published ports for the next data plane, and changes nothing by itself any more.
+    package func retire() {
+        let ports = state.withLock { state in
+            state.isRetired = true
+            return state.memory.ports
+        }
+        ports.hold(OverlayTables())
+    }
+
     /// The destinations of the machine's routes, which `AddressPools.pools` avoids.
     package func routes() async throws(OverlayProblem) -> [CIDR] {
         let reader = KernelReader(settings: settings)
@@ -105,7 +116,8 @@ package final class DataPlane: Sendable {
 
     /// Names the address and port at which other nodes reach this node's networks.
     ///
-    /// Before `replace` and `attach`: a container's MTU follows that of the address's interface.
+    /// Before `replace` and `attach`, and again when the machine's interfaces may have changed: a
+    /// container's MTU follows that of the address's interface.
     package func setTunnel(
         address: IPv4Address,
         port: UInt16 = 4789
@@ -114,7 +126,10 @@ package final class DataPlane: Sendable {
         let mtu = try await onThread { () throws(OverlayProblem) in
             try reader.mtu(of: address)
         }.get()
-        let end = TunnelEnd(address: address, port: port, mtu: mtu)
+        // An address that is gone may come back, and another MTU would replace every interface.
+        let old = tables.tunnel.flatMap { $0.address == address ? $0.mtu : nil }
+        let end = TunnelEnd(address: address, port: port, mtu: mtu ?? old)
+        if end == tables.tunnel { return }
         try Self.check(await change { $0.tunnel = end }, [])
     }
 
@@ -178,6 +193,7 @@ package final class DataPlane: Sendable {
             // Only a cancellation ends the sleep early.
             try? await Task.sleep(for: .milliseconds(AttachedContainer.lingerMilliseconds))
             // The node may have left its swarm, or the container may run again.
+            if state.withLock({ $0.isRetired }) { return }
             if tables.containers.contains(where: { $0.namespace == held.path }) {
                 _ = await change { $0.containers.removeAll { $0.namespace == held.path } }
             }

@@ -121,9 +121,11 @@ struct KernelReader: Sendable {
 
     /// The MTU of the node's interface that has the address; nil if none has it.
     func mtu(of address: IPv4Address) throws(OverlayProblem) -> Int? {
-        do throws(Fault) {
-            return try devices(in: .node).values
-                .first { $0.addresses.contains { $0.address == address } }?.mtu
+        do throws(SystemError) {
+            return try NetworkNamespace.inside(path: settings.nodeNamespace) {
+                () throws(SystemError) in
+                try NetworkInterfaces.mtu(of: address)
+            }
         } catch {
             throw OverlayProblem(.node, error.description)
         }

@@ -97,6 +97,8 @@ package struct SwarmFolder: Sendable {
         member.listen = document["listen"]?.stringValue.flatMap { SocketEndpoint($0) }
         member.dataPath = document["dataPath"]?.stringValue.flatMap { IPAddress($0) }
         member.isAddressChosen = document["addressChosen"]?.boolValue ?? true
+        member.localAddresses = (document["localAddresses"]?.arrayValue ?? [])
+            .compactMap { $0.stringValue.flatMap { IPAddress($0) } }
         member.managers = (document["managers"]?.arrayValue ?? []).compactMap(\.stringValue)
         return member
     }
@@ -237,6 +239,9 @@ package struct SwarmFolder: Sendable {
             "root": text(member.identity.root),
             "certificate": text(member.identity.certificate),
         ]
+        if !member.localAddresses.isEmpty {
+            document["localAddresses"] = .strings(member.localAddresses.map { "\($0)" })
+        }
         if let sealed {
             document["sealedKey"] = sealed.json
         } else {

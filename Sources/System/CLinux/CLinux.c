@@ -515,6 +515,27 @@ int waggle_raise_loopback(void) {
     return -failure;
 }
 
+int waggle_mtu_of_address(uint32_t address) {
+    int descriptor = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (descriptor < 0) return -errno;
+    // The first call measures the list; addresses may be added before the second one.
+    struct ifconf list = {0};
+    int result = ioctl(descriptor, SIOCGIFCONF, &list) == 0 ? 0 : -errno;
+    list.ifc_len += 16 * (int)sizeof(struct ifreq);
+    struct ifreq *all = list.ifc_req = calloc(1, (size_t)list.ifc_len);
+    if (result == 0 && !all) result = -ENOMEM;
+    if (result == 0 && ioctl(descriptor, SIOCGIFCONF, &list) != 0) result = -errno;
+    for (size_t place = 0; result == 0 && place < (size_t)list.ifc_len / sizeof *all; place++) {
+        struct sockaddr_in own;
+        memcpy(&own, &all[place].ifr_addr, sizeof own);
+        if (ntohl(own.sin_addr.s_addr) != address) continue;
+        result = ioctl(descriptor, SIOCGIFMTU, &all[place]) == 0 ? all[place].ifr_mtu : -errno;
+    }
+    free(all);
+    close(descriptor);
+    return result;
+}
+
 unsigned waggle_batch_queued(const waggle_batch *batch) { return batch->queued; }
 
 const uint8_t *waggle_batch_control(const waggle_batch *batch, unsigned index, unsigned *length) {

@@ -1,4 +1,5 @@
 package import Base
+import CLinux
 import Glibc
 
 /// An address of one interface.
@@ -62,6 +63,13 @@ package enum NetworkInterfaces {
             )
         }
         return addresses
+    }
+
+    /// The MTU of the interface that has the address; nil if none has it.
+    package static func mtu(of address: IPv4Address) throws(SystemError) -> Int? {
+        let result = waggle_mtu_of_address(address.value)
+        if result < 0 { throw SystemError("ioctl SIOCGIFCONF", code: -result) }
+        return result == 0 ? nil : Int(result)
     }
 
     /// The default routes of the main table, preferred ones first.

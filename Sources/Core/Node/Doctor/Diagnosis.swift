@@ -31,6 +31,8 @@ package struct Diagnosis: Sendable {
         self.own = own
         ports = (vxlanPort, publishedPort)
         for (place, node) in nodes.enumerated() { checkMachine(place, node) }
+        // A manager without its address cannot tell anything of the others.
+        if hasLostAddress(own) { return }
         checkSessions()
         let silent = pairs { $0.gossipPort == .silent }
         closed(.gossip, 7946, "tcp", silent)
@@ -52,11 +54,17 @@ package struct Diagnosis: Sendable {
         nodes[place].examination?.machine ?? MachineState()
     }
 
+    /// Such a node explains every failed probe from it and to it.
+    private func hasLostAddress(_ place: Int) -> Bool {
+        machine(place).known.contains { $0.check == .addresses }
+    }
+
     /// The probes between nodes that have both answered, with such a result.
     private func pairs(where isFaulty: (PeerResult) -> Bool) -> [Pair] {
         nodes.indices.flatMap { from in
             (nodes[from].examination?.peers ?? [:]).filter { isFaulty($0.value) }.keys.sorted()
                 .filter { nodes.indices.contains($0) && nodes[$0].examination != nil }
+                .filter { !hasLostAddress(from) && !hasLostAddress($0) }
                 .map { (from, $0) }
         }
     }
@@ -167,7 +175,7 @@ package struct Diagnosis: Sendable {
             .mtu,
             "\(mtu == nil ? "large packets" : "packets above \(size) bytes") do not reach \(names(others))",
             fix:
-                "on these nodes: ip link set dev \(machine(place).interface) mtu \(size) && systemctl restart waggle"
+                "on these nodes: ip link set dev \(machine(place).interface) mtu \(size)"
         )
     }
 

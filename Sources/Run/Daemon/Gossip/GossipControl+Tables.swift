@@ -37,6 +37,17 @@ extension GossipControl {
         }
     }
 
+    /// Takes back the addresses of all containers except these.
+    func keepOwnPeers(of containers: [String]) async throws {
+        try await change { swarm in
+            for (id, peers) in swarm.peers {
+                let keys = Set(containers.map { Endpoint.entryKey("\($0).\(id)").key })
+                let kept = peers.filter { keys.contains($0.key) }
+                swarm.peers[id] = kept.isEmpty ? nil : kept
+            }
+        }
+    }
+
     /// Takes a container's address back later, unless it is in use again by then.
     func removeOwnPeer(
         _ endpoint: String,

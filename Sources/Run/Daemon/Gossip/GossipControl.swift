@@ -130,7 +130,8 @@ actor GossipControl {
         let configuration = try await loop.perform { state in state.configuration }
         let wasConfigured = service?.isOfSwarm == false
         let plan = try GossipPlan(configuration, new, isReturning: !isOutside)
-        try await stop()
+        // A node that has lost its address cannot say that it leaves; its next run replaces this one.
+        try await stop(isLeaving: swarm == nil)
         try await use(new)
         do {
             try await start(plan, configuration)
@@ -202,9 +203,9 @@ actor GossipControl {
     }
 
     /// Leaves the cluster and forgets the names of its other nodes.
-    private func stop() async throws {
+    private func stop(isLeaving: Bool = true) async throws {
         let service = running.withLock { $0.take() }
-        await service?.end(isLeaving: true)
+        await service?.end(isLeaving: isLeaving)
         try await loop.perform { state in state.endGossip() }
     }
 

@@ -38,6 +38,8 @@ final class MemberNetworks: NodeNetworks {
     var problem: String? { tasks.problem }
     var standalone: StandaloneContainers { tasks.standalone }
     private var logger: Logger { around.logger }
+    /// It differs from those of other nodes, and stays when the node's address changes.
+    private var meshKey: String { "mesh.\(node.id)" }
 
     func describe(_ description: inout NodeDescription) {
         encryption.describe(&description, at: node.member?.tunnel)
@@ -65,7 +67,10 @@ final class MemberNetworks: NodeNetworks {
 
     func run() async {
         if node.member == nil { return }
-        defer { tasks.relay.close() }
+        defer {
+            tasks.relay.close()
+            plane.retire()
+        }
         let post: @Sendable (NetworkUpkeep.Input) -> Void = { [node] in node.post(.network($0)) }
         await withDiscardingTaskGroup { [self] group in
             for await state in tasks.readiness.values() where state.isReady { break }
@@ -110,7 +115,7 @@ final class MemberNetworks: NodeNetworks {
         case .prepare: try await prepare()
         case .update(let plan): return try await update(plan)
         case .repair(let isWhole):
-            if isWhole { await lookAgain() }
+            if isWhole { try await lookAgain() }
             return await plane.repair(isWhole ? .all : .host)
         case .admit(let task): tasks.admit(task)
         }
@@ -118,10 +123,18 @@ final class MemberNetworks: NodeNetworks {
     }
 
     /// Repeats what may have failed or changed since the start.
-    private func lookAgain() async {
+    private func lookAgain() async throws {
+        try await followTunnel()
         await prepareEncryption()
         storeGatewaySubnet()
         tasks.names.declareServices()
+    }
+
+    private func followTunnel() async throws {
+        guard case .v4(let address) = node.member?.tunnel,
+            let port = node.orders.value.swarm?.vxlanPort
+        else { return }
+        try await plane.setTunnel(address: address, port: UInt16(clamping: port))
     }
 
     private func prepareEncryption() async {
@@ -169,10 +182,10 @@ final class MemberNetworks: NodeNetworks {
         let (addresses, tables) = (around.overlay.value.publish, plane.tables)
         if mesh == tables.mesh, addresses == tables.publishedAt { return nil }
         let problems = await plane.setMesh(mesh, publishedAt: addresses)
-        guard let mesh, let tunnel = node.member?.tunnel else { return problems }
-        // Containers answer to this address. The key has to differ from those of other nodes.
+        guard let mesh else { return problems }
+        // Containers answer to this address.
         let interface = ContainerLeg(network: mesh.network.id, address: mesh.address)
-        try await tasks.tellOthers(of: "mesh.\(tunnel)", [interface])
+        try await tasks.tellOthers(of: meshKey, [interface])
         return problems
     }
 
@@ -247,9 +260,7 @@ final class MemberNetworks: NodeNetworks {
     private func adopt(_ orders: NodeOrders, hasRebooted: Bool) async throws {
         _ = await limitForwarding()
         await prepareEncryption()
-        if case .v4(let address) = node.member?.tunnel, let port = orders.swarm?.vxlanPort {
-            try await plane.setTunnel(address: address, port: UInt16(clamping: port))
-        }
+        try await followTunnel()
         let assignment = orders.assignment ?? Assignment()
         var networks: [OverlayNetwork] = []
         var containers: [AttachedContainer] = []
@@ -258,6 +269,8 @@ final class MemberNetworks: NodeNetworks {
             containers.append(container)
             networks += plan.networks.filter { new in !networks.contains { $0.id == new.id } }
         }
+        // The node may have run before in this process, with other containers.
+        try await around.gossip.keepOwnPeers(of: containers.map { "\($0.id)" } + [meshKey])
         await tasks.limitPorts()
         _ = try await join(assignment.routingMesh)
         let mesh = hasRebooted ? nil : assignment.routingMesh?.network

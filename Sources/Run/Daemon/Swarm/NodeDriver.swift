@@ -84,6 +84,7 @@ package final class NodeDriver: Sendable {
         var problem: String?
         /// What has been retried for ten seconds.
         var lasting: [NodeProblem] = []
+        var lostAddresses: [NodeProblem] = []
         var manager: SwarmManager?
         var parts: NodeParts?
     }

@@ -78,6 +78,7 @@ struct NodeLoop: ~Copyable {
                 phase: engine.phase,
                 problem: engine.problem ?? engine.storageProblem,
                 lasting: engine.lastingProblems,
+                lostAddresses: engine.lostAddresses,
                 manager: manager,
                 parts: node?.parts
             )

@@ -92,6 +92,7 @@ final class NodeParts: Sendable {
             networks.describe(&whole)
             facts.whole = whole
         }
+        facts.addresses = node.member.flatMap { try? MachineAddresses(of: $0) }
         facts.problem = agent == nil ? EngineLink.absent : problem
         return facts
     }

@@ -128,6 +128,7 @@ extension Member {
         if let own = OwnAddress.find(isV4Only: true, seeds: seeds) {
             member.address = "\(SocketEndpoint(address: own, port: SwarmAddress.standardPort))"
         }
+        member.localAddresses.removeAll { [kept = member.addresses] in !kept.contains($0) }
         return member
     }
 }

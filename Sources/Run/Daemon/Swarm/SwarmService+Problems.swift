@@ -15,7 +15,7 @@ extension SwarmService {
     func problems(of node: DockerNode) async -> [NodeProblem] {
         let status = driver.status
         let names = try? await host.around.loop.perform { Reports.problems($0) }
-        var all = names ?? []
+        var all = status.lostAddresses + (names ?? [])
         if node.taskProblem != "" {
             all.append(NodeProblem(taskCheck(status), node.taskProblemText))
         }

@@ -95,6 +95,8 @@ int waggle_send(int socket, const void *bytes, size_t length, const void *addres
                 unsigned address_length, const void *_Nullable control, unsigned control_length);
 // Enables the loopback interface of the calling thread's namespace; returns 0 or -errno.
 int waggle_raise_loopback(void);
+// The MTU of the interface with an IPv4 address in host order; 0 if none has it, or -errno.
+int waggle_mtu_of_address(uint32_t address);
 // setns(2) for a network namespace; returns 0 or -errno.
 int waggle_enter_network_namespace(int descriptor);
 // Mounts `source` at `target`, in place of a socket that was deleted. `target` is relative to `root`
