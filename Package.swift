@@ -372,7 +372,10 @@ let package = Package(
         tests("Simulation", ["Base", "Gossip", "Simulation", "SwarmCore"]),
         .testTarget(
             name: "LifecycleTests",
-            dependencies: ["Base", "ClusterWire", "Node", "Raft", "Simulation", "SwarmCore", deque],
+            dependencies: [
+                "Base", "ClusterWire", "Names", "Node", "Overlay", "Raft", "Simulation", "SwarmCore",
+                deque,
+            ],
             path: "Tests/LifecycleTests",
             swiftSettings: house + computing
         ),

@@ -19,8 +19,14 @@ final class SwarmMachine {
     var rules: RulesVersion
     var engine = ModelEngine()
     var folder = Folder()
-    /// Whether a new certificate cannot be stored.
+    /// Whether every write fails, except those to the spare segments of a manager's log.
     var isDiskFull = false
+    /// Whether these are used up too.
+    var isLogFull = false
+    /// The run of the node whose orders cannot be stored, and since when.
+    var failedWrite: (boot: Int, generation: Int, since: Moment)?
+    /// Nil for a machine that does not tell its addresses.
+    private(set) var addresses: MachineAddresses?
     /// Nil while it does not run.
     var daemon: SwarmDaemon?
     /// Counts the starts and ends of the daemon.
@@ -39,6 +45,14 @@ final class SwarmMachine {
         self.name = name
         self.clockError = clockError
         self.rules = rules
+    }
+
+    /// Makes this the machine's only address.
+    func give(_ address: IPAddress) {
+        addresses = MachineAddresses()
+        addresses?.present = [address]
+        addresses?.towardManagers = address
+        addresses?.replacement = address
     }
 
     var node: NodeID? { folder.member?.id }

@@ -16,6 +16,8 @@ struct SwarmPlan: Hashable, Sendable {
     var isUpgrade = false
     /// Whether an operator does every `SwarmOperation` at random; it needs several managers.
     var hasOperators = false
+    /// Whether one machine after the other has a full disk.
+    var hasFullDisks = false
     var defect: SwarmDefect?
     var seed: UInt64 = 1
 

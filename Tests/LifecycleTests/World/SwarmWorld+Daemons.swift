@@ -77,7 +77,7 @@ extension SwarmWorld {
             case .begin(let id, let step): begin(step, id, place)
             case .cancel: endCall(place)
             case .store where machines[place].isDiskFull:
-                daemon.engine.handle(.stored(NodeFault(.failed, "no space left")), at: now)
+                daemon.engine.handle(.stored(Self.noSpace), at: now)
             case .store(let member):
                 machines[place].folder.member = member
                 daemon.engine.handle(.stored(nil), at: now)
@@ -99,9 +99,17 @@ extension SwarmWorld {
         let machine = machines[place]
         switch output {
         case .link(let output): perform(output, daemon, place)
-        case .storeSwarm(let swarm): machine.folder.orders.swarm = swarm
-        case .storeTasks(let tasks): machine.folder.orders.assignment = tasks
-        case .storeStatuses(let statuses, _): machine.folder.orders.assignment?.note(statuses)
+        case .storeSwarm(let swarm): store(on: machine, hasTasks: false) { $0.swarm = swarm }
+        case .storeTasks(let tasks): store(on: machine, hasTasks: true) { $0.assignment = tasks }
+        case .storeStatuses(let statuses, let tasks):
+            store(on: machine, hasTasks: false) { stored in
+                if stored.assignment == nil { stored.assignment = tasks }
+                stored.assignment?.note(statuses)
+            }
+        case .storeAll(let orders):
+            store(on: machine, hasTasks: false, isComplete: true) {
+                ($0.swarm, $0.assignment) = (orders.swarm, orders.assignment)
+            }
         case .publish(let orders): daemon.orders = orders
         case .work(.list(let number)):
             post(.work(.listed(number, machine.engine.listed)), to: place)
@@ -124,6 +132,8 @@ extension SwarmWorld {
         case .look:
             var facts = NodeFacts(machine: Self.description(of: machine.name))
             facts.whole = facts.machine
+            facts.addresses = machine.addresses
+            if machine.isDiskFull { facts.problem = "its disk is full" }
             daemon.engine.handle(.node(.facts(facts)), at: now)
         }
     }

@@ -33,6 +33,7 @@ extension SwarmWorld {
         manager.store = ClusterStore(state(of: member, at: member.disk.snapshot.position.index))
         (manager.told, manager.time, manager.identity) = (.zero, SwarmTime(), node.identity)
         member.start(seed: generator.next(), at: now)
+        tellSpace(on: place)
         manager.dispatch = Dispatch(log: claimedLog(of: member), seed: generator.next())
         report(manager)
     }

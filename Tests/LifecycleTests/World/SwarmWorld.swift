@@ -100,6 +100,7 @@ final class SwarmWorld {
         begin()
         schedule(.fault, at: now)
         if plan.hasOperators { operate() }
+        if plan.hasFullDisks { fillDisks() }
         advance(milliseconds: plan.seconds * 1_000)
         recover()
         if plan.hasOperators { loseMinorities() }
@@ -123,7 +124,10 @@ final class SwarmWorld {
     /// Ends all faults and waits until every service has its tasks.
     func recover() {
         checks.isQuiet = true
-        for place in machines.indices { restore(place) }
+        for place in machines.indices {
+            emptyDisk(of: place)
+            restore(place)
+        }
         restoreManager()
         for _ in 0..<Self.recoverySeconds where violation == nil {
             advance(milliseconds: 1_000)

@@ -169,8 +169,12 @@ struct StandaloneTests {
         bench.wait(seconds: 600)
         #expect(bench.containers["user"]?.pid == nil)
         #expect(bench.report == .settled(revision: 2, problem: "no space left"))
+        let retries = bench.work.retries.map(\.text)
+        #expect(retries == ["container user: starting the task's resolver failed: no space left"])
         bench.isDiskFull = false
         bench.wait(seconds: 30)
+        let isDone = bench.work.retries.isEmpty
+        #expect(isDone)
         #expect(bench.containers["user"]?.pid != nil)
         #expect(bench.report == .settled(revision: 2, problem: nil))
     }

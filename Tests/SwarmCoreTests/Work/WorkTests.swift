@@ -101,8 +101,10 @@ struct WorkTests {
         let cause = "starting the task's resolver failed: no space left"
         #expect(world.status(old) == "running started: \(cause)")
         #expect(world.status(new) == "rejected preparing: \(cause)")
+        #expect(world.retries == ["task \(old.displayName): \(cause)"])
         world.faults.isDiskFull = false
         world.run(milliseconds: 31_000)
+        #expect(world.retries == [])
         #expect(world.status(old) == "running started")
         #expect(world.containers[old.displayName]?.isRunning == true && world.broken == [])
     }

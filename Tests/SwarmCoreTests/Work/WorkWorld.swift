@@ -92,6 +92,8 @@ struct WorkWorld: ~Copyable {
 
     // MARK: What users and managers do
 
+    var retries: [String] { work.retries.map(\.text) }
+
     mutating func add(_ task: SwarmTask) {
         tasks[task.id] = task
         assign()
