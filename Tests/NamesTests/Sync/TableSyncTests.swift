@@ -6,9 +6,11 @@ import Testing
 
 @Suite("From gossip's tables to names, peers and backends")
 struct TableSyncTests {
-    /// `WAGGLE_SEEDS` runs more of them.
+    /// `WAGGLE_SEEDS=100-300` runs others.
     private static func seeds(_ count: UInt64) -> ClosedRange<UInt64> {
-        1...(ProcessInfo.processInfo.environment["WAGGLE_SEEDS"].flatMap { UInt64($0) } ?? count)
+        let text = ProcessInfo.processInfo.environment["WAGGLE_SEEDS"] ?? ""
+        let ends = text.split(separator: "-").compactMap { UInt64($0) }
+        return (ends.min() ?? 1)...(ends.max() ?? count)
     }
 
     /// A swarm at rest in which each machine has a task on each of the first two networks.
