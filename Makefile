@@ -34,6 +34,10 @@ DAEMONS ?= 50
 # The commit whose managers an upgrade begins with.
 FROM ?= 0c62c6ad
 
+# How long `make test-churn` plants faults, and its seed; a new one by default.
+MINUTES ?= 20
+SEED ?=
+
 # The scenarios of `make test-machine`; all by default.
 SCENARIOS ?=
 
@@ -50,7 +54,7 @@ SEEDS ?= 2000
 # intermediate code refuses. What comes of it runs.
 WITHOUT_VERIFIER := -Xswiftc -Xfrontend -Xswiftc -disable-llvm-verify
 
-.PHONY: help run demo deb test test-peers test-release test-machine test-stacks test-upgrade steady bench soak cluster-soak managers-soak scale ring simulate mutations fuzz asan tsan format lint build dependencies install clean
+.PHONY: help run demo deb test test-peers test-release test-machine test-stacks test-upgrade test-churn steady bench soak cluster-soak managers-soak scale ring simulate mutations fuzz asan tsan format lint build dependencies install clean
 
 ##@ Build and run
 
@@ -107,11 +111,16 @@ test-upgrade: build ## upgrade the managers of a swarm from the commit FROM whil
 	@.ci/install peers
 	@WAGGLE_BIN="$(CURDIR)/$(RELEASE)" .ci/upgrade $(FROM)
 
+test-churn: build ## let four nodes meet mixed faults for MINUTES while a user changes their swarm; SEED repeats a run; as root
+	@.ci/install peers
+	@Tests/Scripts/healing/churn.py $(RELEASE) $(MINUTES) $(SEED)
+
 steady: dependencies ## run the tests that match FILTER TIMES times, beside two busy loops
 	@.ci/tests steady '$(FILTER)' $(TIMES)
 
-mutations: build ## put known mistakes into a copy of the Raft engine; report how many of SEEDS find them
+mutations: build ## put known mistakes into copies of Raft and TableSync; report whether SEEDS find them
 	@nice -n 19 .ci/mutations $(SEEDS)
+	@nice -n 19 Tests/Scripts/table-mutations
 
 fuzz: dependencies ## run every fuzz target for SECONDS_PER_TARGET seconds
 	@SECONDS_PER_TARGET=$(SECONDS_PER_TARGET) .ci/fuzz

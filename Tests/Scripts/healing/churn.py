@@ -1,0 +1,120 @@
+#!/usr/bin/env python3
+"""Three managers and a worker, with real daemons and containers, meet mixed faults while a user changes the swarm.
+
+usage: churn.py EXECUTABLE MINUTES [SEED]
+
+In each round 5 to 7 faults begin within 35 s. A fault that lasts has to be on its node's list of problems. Two minutes
+after the last one, everything in checks.py has to hold. At the end all machines leave, and nothing may be left.
+The seed chooses the faults and the commands; their timing is the machine's. Root only.
+With HOLD=1 the machines stay after a failure.
+"""
+
+import concurrent.futures
+import random
+import sys
+import time
+
+sys.dont_write_bytecode = True
+
+import checks
+from faults import Fault
+from machines import TASK, Lab, laboratory, until
+from workload import User
+
+ROUND_SECONDS = 35
+HEALING_SECONDS = 120
+
+
+def one_round(lab: Lab, user: User, dice: random.Random) -> list[Fault]:
+    """Runs the user's commands until the last fault is over."""
+    faults = [Fault(dice.choice(lab.machines), dice) for _ in range(dice.randint(5, 7))]
+    delays = sorted(dice.uniform(0, ROUND_SECONDS) for _ in faults)
+
+    def strike(fault: Fault, delay: float) -> None:
+        time.sleep(delay)
+        print(f"  {time.strftime('%T')} {fault}", flush=True)
+        fault.happen()
+
+    with concurrent.futures.ThreadPoolExecutor(len(faults)) as threads:
+        running = [threads.submit(strike, fault, delay) for fault, delay in zip(faults, delays)]
+        while not all(future.done() for future in running):
+            user.step()
+            time.sleep(1)
+        for future in running:
+            future.result()
+    return faults
+
+
+def heal(lab: Lab, user: User) -> float:
+    """Waits until the swarm is right, and returns the seconds."""
+
+    def is_right() -> None:
+        user.tidy()
+        checks.everything(lab, user)
+
+    return until(HEALING_SECONDS, is_right, pause=2)
+
+
+def change_roles(lab: Lab, user: User) -> None:
+    """Takes one daemon through every role a few times, since the faults' restarts hide what it leaks."""
+    manager, extra = user.managers[0], user.extra
+
+    def has_role(role: str) -> bool:
+        node = manager.get(f"/nodes/{extra.get('/info')['Swarm']['NodeID']}")
+        return node.get("ManagerStatus", {}).get("Reachability") == ("reachable" if role == "manager" else None)
+
+    for _ in range(3):
+        for command, role in (("promote", "manager"), ("demote", "worker")):
+            manager.docker("node", command, extra.name)
+            until(60, lambda: has_role(role), pause=0.5)
+        extra.note_scope()
+        extra.docker("rm", "-f", f"alone-{extra.name}", check=False)
+        until(30, lambda: extra.docker("swarm", "leave", timeout=120), pause=1)
+        heal(lab, user)
+
+
+def leave(lab: Lab) -> None:
+    """Takes every machine out of the swarm, the managers last."""
+    for machine in reversed(lab.machines):
+        machine.note_scope()
+        # The user's own containers stay when a node leaves.
+        for container in machine.docker("ps", "-aq", "--no-trunc").stdout.split():
+            if TASK not in machine.get(f"/containers/{container}/json")["Config"]["Labels"]:
+                machine.docker("rm", "-f", container)
+    for machine in reversed(lab.machines):
+        machine.docker("swarm", "leave", "--force", timeout=120)
+
+
+def main(waggle: str, minutes: float, seed: int) -> None:
+    """Runs rounds for so many minutes."""
+    print(f"seed {seed}", flush=True)
+    dice = random.Random(seed)
+    with laboratory(waggle, 4) as lab:
+        for machine in lab.machines:
+            machine.get("/info")
+        before = [checks.descriptors(machine) for machine in lab.machines]
+        lab.form(managers=3)
+        user = User(lab, random.Random(dice.random()))
+        user.begin()
+        heal(lab, user)
+        end, faults, times = time.monotonic() + 60 * minutes, [], []
+        while time.monotonic() < end:
+            faults += one_round(lab, user, dice)
+            times.append(heal(lab, user))
+            print(f"round {len(times)} is right after {times[-1]:.0f} s", flush=True)
+        change_roles(lab, user)
+        leave(lab)
+        for machine, descriptors in zip(lab.machines, before):
+            until(40, lambda: checks.nothing_left(machine, descriptors), pause=1)
+            machine.stop()
+        listed = sum(fault.was_listed for fault in faults)
+        print(
+            f"passed: {len(times)} rounds, {len(faults)} faults of which {listed} were looked for in the list of "
+            f"problems, {user.count} commands; right again after at most {max(times, default=0):.0f} s"
+        )
+
+
+if __name__ == "__main__":
+    if len(sys.argv) not in (3, 4):
+        sys.exit(__doc__)
+    main(sys.argv[1], float(sys.argv[2]), int(sys.argv[3]) if len(sys.argv) == 4 else random.randrange(1 << 20))

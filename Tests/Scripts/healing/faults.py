@@ -1,0 +1,166 @@
+"""What happens to the machines from outside. Each fault lasts for some seconds, and then its cause is gone."""
+
+import contextlib
+import random
+import re
+import signal
+import time
+from collections.abc import Callable
+
+from machines import Failure, Machine, run, until
+
+# A fault that lasts this long has to be on the node's list of problems.
+LASTING = 15
+
+
+class Fault:
+    """One fault on one machine."""
+
+    def __init__(self, machine: Machine, dice: random.Random) -> None:
+        self.machine = machine
+        self.dice = random.Random(dice.random())
+        self.action: Callable[[Fault], None] = dice.choice(KINDS)
+        self.seconds = dice.choice([1, 4, 8, LASTING])
+        self.other = dice.choice([other for other in machine.lab.machines if other is not machine])
+        self.was_listed = False
+
+    def __str__(self) -> str:
+        return f"{self.action.__name__} on {self.machine.name} for {self.seconds} s"
+
+    def happen(self) -> None:
+        """Plants the fault, waits, and removes its cause."""
+        with self.machine.lock:
+            self.action(self)
+
+    def last(self, problem: str = "") -> None:
+        """Waits; `problem` is what the node has to say meanwhile, as a regular expression."""
+        time.sleep(self.seconds)
+        if problem and self.seconds >= LASTING:
+            until(15, lambda: self.check_listed(problem), pause=1)
+
+    def check_listed(self, problem: str) -> None:
+        """The status, `docker info` and the metrics all show the problem."""
+        status = self.machine.get("/waggle/v1/status")
+        if status["cluster"]["state"] == "inactive":
+            return
+        metrics = self.machine.fetch("127.0.0.1", 9353, "/metrics", timeout=10)
+        for place, texts in (("status", status["problems"]), ("info", self.machine.get("/info")["Warnings"] or [])):
+            if not any(re.search(problem, text) for text in texts):
+                raise Failure(f"{self}: {place} lacks '{problem}': {texts}")
+        if re.search("^waggle_problems 0", metrics, re.MULTILINE):
+            raise Failure(f"{self}: the metrics count no problem")
+        self.was_listed = True
+
+    def drop(self, *rules: str, problem: str = "") -> None:
+        """Lets the switch drop some packets, where no change of the machine's firewall reaches."""
+        nft = ["nsenter", f"--net=/run/netns/{self.machine.lab.middle}", "nft"]
+        table = f"bridge fault_{self.machine.name}"
+        chain = "type filter hook forward priority 0; " + "".join(f"{rule} drop; " for rule in rules)
+        run(*nft, f"table {table} {{ chain forward {{ {chain} }}; }}")
+        try:
+            self.last(problem)
+        finally:
+            run(*nft, f"delete table {table}")
+
+
+def restart(fault: Fault) -> None:
+    """Waggle is stopped, as for an upgrade."""
+    fault.machine.stop()
+    fault.last()
+    fault.machine.start()
+
+
+def kill(fault: Fault) -> None:
+    """Waggle is killed."""
+    fault.machine.stop(signal.SIGKILL)
+    fault.last()
+    fault.machine.start()
+
+
+def freeze(fault: Fault) -> None:
+    """Waggle hangs."""
+    daemon = fault.machine.daemon
+    assert daemon is not None
+    daemon.send_signal(signal.SIGSTOP)
+    fault.last()
+    daemon.send_signal(signal.SIGCONT)
+
+
+def kill_engine(fault: Fault) -> None:
+    """dockerd is killed."""
+    fault.machine.tell_engine("kill")
+    fault.last("cannot run tasks|runs no tasks")
+    fault.machine.boot()
+
+
+def power_cut(fault: Fault) -> None:
+    """The machine reboots, and its two daemons start in either order."""
+    fault.machine.cut_power()
+    fault.last()
+    if fault.dice.random() < 0.5:
+        fault.machine.start()
+    fault.machine.boot()
+
+
+def partition(fault: Fault) -> None:
+    """The machine and all others do not reach each other."""
+    address = fault.machine.address
+    fault.drop(f"ip saddr {address}", f"ip daddr {address}", problem="gossip: no other member|swarm: |quorum")
+
+
+def one_way(fault: Fault) -> None:
+    """One other machine gets nothing from this one."""
+    fault.drop(f"ip saddr {fault.machine.address} ip daddr {fault.other.address}")
+
+
+def loss(fault: Fault) -> None:
+    """A fifth of the machine's packets are lost."""
+    fault.drop(f"ip saddr {fault.machine.address} numgen random mod 5 0")
+
+
+def lost_address(fault: Fault) -> None:
+    """The machine has no address for a while."""
+    block = f"{fault.machine.address}/24"
+    # A node that has just started may not have seen it yet.
+    time.sleep(2)
+    fault.machine.ip("address", "delete", block, "dev", "eth0")
+    fault.last(f"no longer has the address {fault.machine.address}")
+    fault.machine.ip("address", "add", block, "dev", "eth0")
+
+
+def flush_rules(fault: Fault) -> None:
+    """Another program empties the firewall."""
+    fault.machine.inside("nft", "flush", "ruleset")
+
+
+def delete_link(fault: Fault) -> None:
+    """Another program deletes an interface."""
+    if links := fault.machine.links():
+        fault.machine.ip("link", "delete", fault.dice.choice(sorted(links)), check=False)
+
+
+def kill_task(fault: Fault) -> None:
+    """The container of a task is killed."""
+    if tasks := fault.machine.tasks():
+        fault.machine.kill(fault.dice.choice(sorted(tasks.values())))
+
+
+def kill_pause(fault: Fault) -> None:
+    """The pause container of a task is killed."""
+    pauses = fault.machine.tasks(pause=True)
+    if tasks := pauses.keys() & fault.machine.tasks().keys():
+        fault.machine.kill(pauses[fault.dice.choice(sorted(tasks))])
+
+
+def full_disk(fault: Fault) -> None:
+    """The state directory's disk is full."""
+    filler = fault.machine.state / "filler"
+    with contextlib.suppress(OSError), open(filler, "wb", buffering=0) as file:
+        while True:
+            file.write(bytes(1 << 20))
+    fault.last("disk")
+    filler.unlink()
+
+
+KINDS = [restart, kill, freeze, kill_engine, power_cut, partition, one_way, loss, lost_address]
+KINDS += [flush_rules, delete_link, kill_task, kill_pause, full_disk]
