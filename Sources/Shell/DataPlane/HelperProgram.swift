@@ -10,12 +10,6 @@ struct HelperProgram: Sendable {
     let arguments: [String]
     var input = ""
 
-    /// Many changes by one process of `ip` or `bridge`, a line each.
-    static func batch(_ name: String, _ lines: [String]) -> HelperProgram {
-        let input = lines.map { $0 + "\n" }.joined()
-        return HelperProgram(name: name, arguments: ["-batch", "-"], input: input)
-    }
-
     static func nft(_ rules: String) -> HelperProgram {
         HelperProgram(name: "nft", arguments: ["-f", "-"], input: rules)
     }
@@ -50,27 +44,13 @@ struct HelperProgram: Sendable {
 
     /// What failed, with the program's own words, in one line.
     func complaint(_ failure: Program.Failure) -> String {
-        var lines = failure.message.split(separator: "\n").map { String($0) }
-        var command = ([name] + arguments).joined(separator: " ")
-        // `ip` names the line of its input at which it stopped.
-        let prefix = "Command failed -:"
-        if let last = lines.last, last.hasPrefix(prefix),
-            let number = Int(last.dropFirst(prefix.utf8.count))
-        {
-            let inputs = input.split(separator: "\n", omittingEmptySubsequences: false)
-            if inputs.indices.contains(number - 1) { command = "\(name) \(inputs[number - 1])" }
-            lines.removeLast()
-        }
+        let lines = failure.message.split(separator: "\n").map { String($0) }
+        let command = ([name] + arguments).joined(separator: " ")
         // iptables begins with a warning if the machine has rules of both of its kinds.
         let reason =
             lines.first { !$0.hasPrefix("# ") } ?? "it exited with status \(failure.status)"
         if reason.hasPrefix("posix_spawnp"), let package = Self.packages[name] {
             return "\(name): \(reason); install \(package)"
-        }
-        // A device in another namespace can hold it too.
-        if reason.contains("VNI already exists") {
-            return "\(command): \(reason) Stop the other program that uses this VXLAN id,"
-                + " or create the swarm with another --data-path-port"
         }
         return "\(command): \(reason)"
     }

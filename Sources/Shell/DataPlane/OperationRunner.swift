@@ -1,7 +1,7 @@
 import LinuxSystem
 package import Overlay
 
-/// Carries out operations by `ip`, `nft` and `iptables`; its calls wait for the kernel.
+/// Carries out operations by netlink, `ip`, `nft` and `iptables`; its calls wait for the kernel.
 package struct OperationRunner: Sendable {
     let settings: DataPlaneSettings
     let filters: ContainerFilters
@@ -20,6 +20,7 @@ package struct OperationRunner: Sendable {
         /// A complaint with the words of `harmless` counts as success.
         case program(HelperProgram, harmless: String? = nil)
         case setting(KernelSetting)
+        case devices([DeviceChange])
         case balance(Balance, ContainerFilters, NamespacePath)
         case rows([TunnelRow], tunnel: String)
         case wireGuard(String, mtu: Int, namespace: String)
@@ -61,19 +62,19 @@ package struct OperationRunner: Sendable {
 
     private func parts(_ actions: [OverlayAction], in place: OverlayPlace) -> [Part] {
         var parts: [Part] = []
-        var lines: [String] = []
+        var changes: [DeviceChange] = []
         var rows: [TunnelRow] = []
         var tunnel = ""
         func endBatch() {
-            if !lines.isEmpty { parts.append(.program(.batch("ip", lines))) }
+            if !changes.isEmpty { parts.append(.devices(changes)) }
             if !rows.isEmpty { parts.append(.rows(rows, tunnel: tunnel)) }
-            lines = []
+            changes = []
             rows = []
         }
         for action in actions {
-            if let line = action.line(settings) {
+            if let change = action.change(settings) {
                 if !rows.isEmpty { endBatch() }
-                lines.append(line)
+                changes.append(change)
             } else if let next = action.row {
                 if next.tunnel != tunnel || rows.isEmpty { endBatch() }
                 tunnel = next.tunnel
@@ -92,10 +93,6 @@ package struct OperationRunner: Sendable {
         case .addNamespace(let id): namespace("add", id)
         case .removeNamespace(let id): namespace("delete", id)
         case .set(let setting): .setting(setting)
-        // The device may have gone with its container.
-        case .remove(let name): Self.ip("link delete dev \(name)", harmless: "Cannot find device")
-        case .addAnswerRule(let rule):
-            Self.ip("rule add \(rule.text)", harmless: "File exists")
         case .removeEarlierAnswerRule:
             Self.ip(
                 "rule delete pref \(OverlayAction.answers) not fwmark 0/0xffffffff",
@@ -117,7 +114,7 @@ package struct OperationRunner: Sendable {
             if case .container(let path) = place { .balance(balance, filters, path) } else { nil }
         case .addBridge, .addLeg, .addTunnel, .setNode, .setNeighbour, .addAddress, .raise,
             .addRoute, .setAnswerRoute, .join, .isolate, .reflect, .stopLearning, .finish,
-            .changeBalance, .addDefaultRoute:
+            .changeBalance, .addDefaultRoute, .remove, .addAnswerRule:
             nil
         }
     }
@@ -147,6 +144,18 @@ package struct OperationRunner: Sendable {
             var events: [Poller.Event] = []
             try? Poller().wait(milliseconds: milliseconds, into: &events)
             return nil
+        case .devices(let changes):
+            do {
+                let socket = try NetlinkSocket(.routes)
+                for change in changes { try socket.make(change) }
+                return nil
+            } catch let refusal as NetlinkRefusal where refusal.reason?.contains("VNI") == true {
+                // A device in another namespace can hold it too.
+                return "\(refusal); stop the other program that uses this VXLAN id,"
+                    + " or create the swarm with another --data-path-port"
+            } catch {
+                return "\(error)"
+            }
         case .rows(let rows, let tunnel):
             do {
                 try NetlinkSocket(.routes).set(rows, of: tunnel)

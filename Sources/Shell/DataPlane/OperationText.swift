@@ -3,55 +3,73 @@ import LinuxSystem
 import Overlay
 
 extension OverlayAction {
-    /// The action as a line for `ip -batch`; nil if netlink or another program carries it out.
-    func line(_ settings: DataPlaneSettings) -> String? {
+    /// The action as a change by netlink; nil if it is carried out in another way.
+    func change(_ settings: DataPlaneSettings) -> DeviceChange? {
         switch self {
-        case .addBridge(let name, let hardware):
-            "link add \(name) address \(hardware) type bridge mcast_snooping 0"
+        case .addBridge(let name, let hardware): return .addBridge(name, hardware: hardware.bytes)
         case .addLeg(let interface, let index, let hardware, let mtu, let port, let place):
-            "link add \(interface) index \(index) address \(hardware) mtu \(mtu) type veth"
-                + " peer name \(port) mtu \(mtu) netns \(settings.path(of: place))"
+            return .addPair(
+                interface,
+                index: index,
+                hardware: hardware.bytes,
+                mtu: mtu,
+                peer: port,
+                namespace: settings.path(of: place)
+            )
         case .addTunnel(let name, let number, let end, let network):
-            "link add \(name) netns \(settings.path(of: .network(network))) mtu \(end.payload)"
-                + " type vxlan id \(number) dstport \(end.port) nolearning proxy"
-                + (end.mtu == nil ? "" : " local \(end.address)")
-        case .addAddress(let address, let interface):
-            "address add \(address) broadcast + dev \(interface)"
-        case .raise(let interface): "link set dev \(interface) up"
+            return .addTunnel(
+                name,
+                number: number,
+                port: end.port,
+                local: end.mtu == nil ? nil : end.address,
+                mtu: end.payload,
+                namespace: settings.path(of: .network(network))
+            )
+        case .addAddress(let own, let interface):
+            return .addAddress(own.address, prefixBits: own.prefixBits, device: interface)
         case .addRoute(let destination, let router):
-            "route add \(destination?.description ?? "default") via \(router)"
-        case .addDefaultRoute(let interface): "route add default dev \(interface)"
+            return .addRoute(DeviceChange.Route(to: destination, by: router))
+        case .addDefaultRoute(let interface):
+            var route = DeviceChange.Route()
+            route.device = interface
+            return .addRoute(route)
         case .setAnswerRoute(let router, let interface):
-            "route replace default via \(router) dev \(interface) onlink table \(Self.answers)"
-        case .join(let port, let bridge): "link set dev \(port) master \(bridge)"
-        case .isolate(let port): "link set dev \(port) type bridge_slave isolated on"
-        case .reflect(let port): "link set dev \(port) type bridge_slave hairpin on"
-        case .stopLearning(let port): "link set dev \(port) type bridge_slave learning off"
-        case .finish(let name, let mark): "link set dev \(name) alias \"\(mark)\" up"
-        case .addNamespace, .removeNamespace, .set, .addAnswerRule, .remove, .loadRules,
-            .removeRules, .loadBalance, .changeBalance, .addForwardRule, .removeForwardRule,
-            .setFirewallZone, .addWireGuard, .setWireGuard, .removeEarlierAnswerRule,
-            .setNode, .setNeighbour, .wait:
-            nil
+            var route = DeviceChange.Route(by: router)
+            (route.device, route.table) = (interface, Self.answers)
+            return .addRoute(route)
+        case .addAnswerRule(let rule): return .addRule(rule.routing)
+        case .raise(let interface): return .raise(interface, alias: nil)
+        case .finish(let name, let mark): return .raise(name, alias: mark)
+        case .join(let port, let bridge): return .join(port, bridge: bridge)
+        case .isolate(let port): return .setPort(port, .isolated, isOn: true)
+        case .reflect(let port): return .setPort(port, .hairpin, isOn: true)
+        case .stopLearning(let port): return .setPort(port, .learning, isOn: false)
+        case .remove(let name): return .remove(name)
+        case .addNamespace, .removeNamespace, .set, .loadRules, .removeRules, .loadBalance,
+            .changeBalance, .addForwardRule, .removeForwardRule, .setFirewallZone, .addWireGuard,
+            .setWireGuard, .removeEarlierAnswerRule, .setNode, .setNeighbour, .wait:
+            return nil
         }
     }
 
     /// The number of the routing table for answers, and of the rule that leads there.
-    static var answers: Int { 100 }
+    static var answers: UInt8 { 100 }
 }
 
 extension AnswerRule {
-    /// The words of the rule for `ip rule`.
-    var text: String {
+    fileprivate var routing: DeviceChange.Rule {
         let answers = OverlayAction.answers
-        return switch self {
-        case .marked(let subnet):
-            "pref \(answers) fwmark \(subnet.mark.value)/\(subnet.mark.mask) lookup \(answers)"
-        case .notFrom(let interface): "pref \(answers) not iif \(interface) lookup \(answers)"
-        case .exceptOwn(let address): "pref \(answers - 1) from \(address) iif lo lookup main"
+        var rule = DeviceChange.Rule(priority: UInt32(answers), table: answers)
+        switch self {
+        case .marked(let subnet): (rule.mark, rule.mask) = subnet.mark
+        case .notFrom(let interface): (rule.incoming, rule.isInverted) = (interface, true)
+        case .exceptOwn(let address):
+            rule = DeviceChange.Rule(priority: UInt32(answers) - 1, table: nil)
+            (rule.source, rule.incoming) = (address, "lo")
         // The rules for the tables `main` and `default` are 32766 and 32767.
-        case .unrouted: "pref 32768 lookup \(answers)"
+        case .unrouted: rule = DeviceChange.Rule(priority: 32_768, table: answers)
         }
+        return rule
     }
 }
 

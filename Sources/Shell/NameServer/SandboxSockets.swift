@@ -174,7 +174,7 @@ struct SandboxSockets: Sendable {
     }
 
     private static func removeRules() {
-        try? Program.run("nft", ["-f", "-"], input: "delete table ip waggle-dns\n")
+        _ = try? NetlinkSocket().changeFilter { $0.deleteTable("waggle-dns") }
     }
 
     /// Rules for a namespace of remapped users, where newer kernels refuse to rewrite packets.

@@ -227,8 +227,7 @@ struct DataPlaneTests {
                 try await plane.attach(failing, to: NodeSpaces.networks)
             }
             let text = error?.description ?? ""
-            #expect(text.hasPrefix("container box0: ip link add eth0 "), "\(text)")
-            #expect(text.hasSuffix(": RTNETLINK answers: File exists"), "\(text)")
+            #expect(text == "container box0: add interface eth0: File exists")
 
             let lost = AttachedContainer(
                 id: try #require(OverlayID("lost")),

@@ -89,7 +89,7 @@ extension NetlinkSocket {
     }
 
     /// The number of a device, which the name has only in the socket's namespace.
-    private func number(of device: String) throws(NetlinkRefusal) -> UInt32 {
+    func number(of device: String) throws(NetlinkRefusal) -> UInt32 {
         let answers = try exchange { batch in
             batch.add(Number.device, []) { message in
                 for _ in 0..<4 { message.append(UInt32(0)) }
@@ -103,7 +103,7 @@ extension NetlinkSocket {
 }
 
 extension NetlinkRefusal {
-    fileprivate func about(_ subject: String) -> NetlinkRefusal {
+    func about(_ subject: String) -> NetlinkRefusal {
         NetlinkRefusal(error: SystemError(subject, code: error.code), reason: reason)
     }
 }
