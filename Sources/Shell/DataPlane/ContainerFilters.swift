@@ -62,6 +62,16 @@ final class ContainerFilters: Sendable {
         }
     }
 
+    /// Notes that this daemon has loaded one other table there, which has left ours as it is.
+    func noteOwnChange(in path: NamespacePath) {
+        filters.withLock { filters in
+            guard let filter = filters[path], let now = try? filter.socket.filterGeneration(),
+                now == filter.generation &+ 1
+            else { return }
+            filters[path]?.generation = now
+        }
+    }
+
     /// Replaces the rules and elements; runs in the container's namespace.
     ///
     /// Returns why it failed.

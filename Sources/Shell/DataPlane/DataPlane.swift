@@ -171,6 +171,17 @@ package final class DataPlane: Sendable {
         try Self.check(problems, parts + [.gateway, .container(container.id)])
     }
 
+    /// Notes that the daemon has just loaded the rules of a container's resolver.
+    ///
+    /// They would count as another program's change, and its own rules would be loaded again.
+    package func noteResolver(of container: OverlayID) {
+        let (tables, filters) = state.withLock { ($0.tables, $0.memory.filters) }
+        guard let path = tables.containers.first(where: { $0.id == container })?.namespace else {
+            return
+        }
+        filters.noteOwnChange(in: path)
+    }
+
     /// Throws the first problem with one of the subjects, or with all networks.
     private static func check(
         _ problems: [OverlayProblem],

@@ -57,7 +57,10 @@ final class TaskConnections: Sendable {
             isOnHost: { [self] task in assignment.isOnHost(task) },
             wire: { [self] task, pid in try await wire(task, pid) },
             serve: { [self] task, pid in
-                if let plan = plan(task) { try await names.serve(plan, of: task.id, pid) }
+                guard let plan = plan(task) else { return }
+                let isNew = try await names.process(of: task.id) != pid
+                try await names.serve(plan, of: task.id, pid)
+                if isNew { plane.noteResolver(of: OverlayID(task.id)) }
             },
             place: { [self] task, node, more, owners in
                 let all = try ContainerFile.all(of: task, on: node, from: assignment.files)
