@@ -74,6 +74,19 @@ struct HealingTests {
         world.expectSound()
     }
 
+    @Test("a worker that keeps its address moves only once a new session has taken the new way")
+    func newWay() throws {
+        let (world, place) = try calm(.worker, isChosen: false)
+        let machine = world.machines[place]
+        machine.addresses?.present.append(Self.new)
+        machine.addresses?.towardManagers = Self.new
+        world.strike(.cut, place, for: 20_000)
+        world.advance(milliseconds: 19_000)
+        #expect(machine.folder.member?.host != Self.new)
+        world.advance(milliseconds: 8_000)
+        #expect(machine.folder.member?.host == Self.new)
+    }
+
     @Test(
         "any other node names its lost address and the repair, also after a restart",
         arguments: [

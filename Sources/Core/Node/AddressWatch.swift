@@ -23,16 +23,23 @@ struct AddressWatch: Sendable {
     /// The way to the managers at the first look, which the node's address was chosen for.
     private var firstWay: IPAddress??
     private var last = MachineAddresses()
+    private var wasConnected = false
+    /// Whether the session is older than the present way, and so does not show that this one works.
+    private var isSessionOld = false
 
     /// Returns the member if it has to be stored anew.
-    mutating func look(at seen: MachineAddresses, _ old: Member) -> Member? {
-        defer { last = seen }
+    mutating func look(at seen: MachineAddresses, _ old: Member, isConnected: Bool) -> Member? {
+        defer { (last, wasConnected) = (seen, isConnected) }
         var member = old
         if firstWay == nil { firstWay = .some(seen.towardManagers) }
+        if seen.towardManagers != last.towardManagers { isSessionOld = wasConnected }
+        if !isConnected { isSessionOld = false }
         let isLost = old.host.map { old.localAddresses.contains($0) && !seen.present.contains($0) }
+        // While a link is down, the way may lead to a default route that reaches no manager.
+        let hasNewWay = seen.towardManagers != firstWay && isConnected && !isSessionOld
         // An address may be gone for a moment while it is renewed, so it takes two looks.
         if !old.isAddressChosen, !old.isManager, let way = seen.towardManagers, way != old.host,
-            way == last.towardManagers, way != firstWay || isLost == true,
+            way == last.towardManagers, hasNewWay || isLost == true,
             let port = SocketEndpoint(old.address)?.port
         {
             member.address = "\(SocketEndpoint(address: way, port: port))"

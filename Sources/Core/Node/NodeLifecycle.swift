@@ -189,7 +189,8 @@ package struct NodeLifecycle: ~Copyable, Engine {
         guard phase.command == nil, let old = phase.activeMember, old.address == ask({ $0.address })
         else { return }
         let known = lostAddresses
-        if let member = addresses.look(at: seen, old) {
+        let isConnected = ask { $0.isConnected } == true
+        if let member = addresses.look(at: seen, old, isConnected: isConnected) {
             if case .manager(_, let health) = phase {
                 phase = .manager(member, health)
             } else {

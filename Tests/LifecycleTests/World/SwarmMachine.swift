@@ -26,7 +26,7 @@ final class SwarmMachine {
     /// The run of the node whose orders cannot be stored, and since when.
     var failedWrite: (boot: Int, generation: Int, since: Moment)?
     /// Nil for a machine that does not tell its addresses.
-    private(set) var addresses: MachineAddresses?
+    var addresses: MachineAddresses?
     /// Nil while it does not run.
     var daemon: SwarmDaemon?
     /// Counts the starts and ends of the daemon.
