@@ -4,6 +4,7 @@ import ClusterPort
 import Configuration
 import DataPlane
 import Gossip
+import LinuxSystem
 import Logging
 import Names
 import Node
@@ -24,6 +25,7 @@ final class MemberNetworks: NodeNetworks {
     private let around: SwarmHost.Surroundings
     /// The data plane's restorations that were logged.
     private let restorations = Atomic(0)
+    private let knownClashes = Mutex<(all: [OverlayProblem], until: Moment)>(([], .zero))
 
     init(_ node: RunningNode, _ around: SwarmHost.Surroundings) {
         self.node = node
@@ -59,6 +61,17 @@ final class MemberNetworks: NodeNetworks {
     /// The problem with its network's name in place of the id.
     func named(_ problem: OverlayProblem) -> String {
         (node.orders.value.assignment ?? Assignment()).describe(problem)
+    }
+
+    /// The networks that hide one of the machine's routes.
+    ///
+    /// A router has so many routes that they are not read for each request.
+    func clashes(isThorough: Bool) async -> [OverlayProblem] {
+        let known = knownClashes.withLock { $0 }
+        if !isThorough, Clock.now() < known.until { return known.all }
+        let all = await plane.clashes()
+        knownClashes.withLock { $0 = (all, Clock.now().advanced(milliseconds: 10_000)) }
+        return all
     }
 
     func release() async { await standalone.leaveSwarm() }

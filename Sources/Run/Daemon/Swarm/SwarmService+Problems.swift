@@ -9,10 +9,14 @@ import SwarmCore
 /// The node's one list of problems.
 extension SwarmService {
     /// Everything that is wrong on this node, each once.
-    func problems() async -> [NodeProblem] { await problems(of: node()) }
+    ///
+    /// `isThorough`: whether to read the machine's routes now; otherwise they may be ten seconds old.
+    func problems(isThorough: Bool = false) async -> [NodeProblem] {
+        await problems(of: node(), isThorough: isThorough)
+    }
 
     /// The same, for a caller that has the result of `node()`.
-    func problems(of node: DockerNode) async -> [NodeProblem] {
+    func problems(of node: DockerNode, isThorough: Bool = false) async -> [NodeProblem] {
         let status = driver.status
         let names = try? await host.around.loop.perform { Reports.problems($0) }
         var all = status.lostAddresses + (names ?? [])
@@ -20,7 +24,8 @@ extension SwarmService {
             all.append(NodeProblem(taskCheck(status), node.taskProblemText))
         }
         if node.diskProblem != "" { all.append(NodeProblem(.disk, node.diskProblem)) }
-        all += await networkProblems() + membershipProblems(node, status) + status.lasting
+        all += await networkProblems(isThorough: isThorough)
+        all += membershipProblems(node, status) + status.lasting
         var seen: Set<String> = []
         return all.filter { seen.insert($0.text).inserted }
     }
@@ -30,10 +35,12 @@ extension SwarmService {
         return networks?.problem == nil ? .disk : .firewall
     }
 
-    private func networkProblems() async -> [NodeProblem] {
+    private func networkProblems(isThorough: Bool) async -> [NodeProblem] {
         guard let networks else { return [] }
         let rules = networks.plane.warnings.map(networks.named) + networks.tasks.relay.problems
-        return await networks.plane.clashes().map { NodeProblem(.subnets, networks.named($0)) }
+        return await networks.clashes(isThorough: isThorough).map {
+            NodeProblem(.subnets, networks.named($0))
+        }
             + rules.map { NodeProblem(.firewall, $0) }
             + networks.paths.problems.map { NodeProblem(.vxlan, $0) }
     }

@@ -41,7 +41,7 @@ extension SwarmService {
         report.engine.socket = settings.engineSocket
         if node.machine.engineVersion != "" { report.engine.version = node.machine.engineVersion }
         if node.machine.engineProblem != "" { report.engine.problem = node.machine.engineProblem }
-        report.problems = await problems(of: node).map(\.text)
+        report.problems = await problems(of: node, isThorough: true).map(\.text)
         switch node.membership {
         case .inactive: return
         case .pending:

@@ -23,7 +23,7 @@ final class SwarmService: Sendable {
         self.settings = settings
         self.host = host
         driver = try NodeDriver(settings, host: host, logger: host.around.logger)
-        host.around.problems.set { [weak self] in await self?.problems() ?? [] }
+        host.around.problems.set { [weak self] in await self?.problems(isThorough: true) ?? [] }
     }
 
     var engineLink: EngineLink { host.around.engine }
