@@ -11,7 +11,7 @@ struct ServiceRoutes: Sendable {
     private func state(isWriting: Bool) async throws(DockerFault) -> ClusterState {
         let newest = await swarm.manager?.current(isWriting: isWriting)
         try await swarm.node().checkManager()
-        if isWriting, newest == nil { throw .noLeader }
+        if isWriting, newest == nil { throw swarm.manager?.faultWithoutLeader ?? .noLeader }
         return newest ?? swarm.manager?.state ?? ClusterState()
     }
 

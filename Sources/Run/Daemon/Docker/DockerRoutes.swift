@@ -69,16 +69,16 @@ struct DockerRoutes: Sendable {
             seed: DockerSeed(id: "\(ids.next(Service.self))", time: .now)
         )
         if isOutdated, docker.method != "GET", answer.dependsOnState {
-            return whole(.failure(.noLeader))
+            return whole(.failure(manager?.faultWithoutLeader ?? .noLeader))
         }
         switch answer {
         case .reply(let reply): return whole(reply)
         case .propose(let commands, let reply):
             // The rest of the log is kept for removals, and for the ends of their tasks.
-            if let manager, manager.isLeading, manager.raft.status.space >= .scarce,
-                docker.method != "DELETE"
+            if let manager, manager.isLeading, docker.method != "DELETE",
+                let refusal = manager.refusal(from: .scarce)
             {
-                return whole(.failure(DockerFault(507, node.diskProblem)))
+                return whole(.failure(refusal))
             }
             return whole(await propose(commands, to: manager, reply))
         case .order(let order): return whole(await swarm.execute(order))
@@ -132,7 +132,7 @@ struct DockerRoutes: Sendable {
             let advice = "free space in its state directory"
             return .failure(DockerFault(507, "the leader's disk is full; \(advice)"))
         } catch {
-            return .failure(.noLeader)
+            return .failure(manager.faultWithoutLeader)
         }
     }
 

@@ -1,4 +1,5 @@
 import Base
+import DockerWire
 import Journal
 import Logging
 import Node
@@ -19,15 +20,16 @@ struct ManagerReports {
 
 extension SwarmManager {
     /// What the operator should know about the room for the Raft log; nil if there is enough.
-    var diskProblem: String? {
-        let advice = "free space in the state directory"
-        return switch raft.status.space {
-        case .enough: nil
-        case .low: "this manager's disk is nearly full, so it leads only if no other can; \(advice)"
-        case .scarce: "this manager's disk is full, so it accepts only removals; \(advice)"
-        case .exhausted: "this manager's disk is full, and its Raft log too; \(advice)"
-        }
+    var diskProblem: String? { raft.status.space.problem }
+
+    /// The error for a change while the Raft log has at most so much room; nil if it has more.
+    func refusal(from limit: JournalSpace) -> DockerFault? {
+        let space = raft.status.space
+        return space < limit ? nil : space.problem.map { DockerFault(507, $0) }
     }
+
+    /// The error for a change that no leader has taken; a manager without room cannot be elected.
+    var faultWithoutLeader: DockerFault { refusal(from: .exhausted) ?? .noLeader }
 
     /// Why this manager and others do not talk to each other.
     var complaints: [String] {
@@ -52,5 +54,17 @@ extension SwarmManager {
     private func name(_ id: RaftID) -> String {
         let node = state.managers.first { $0.manager?.raftID == id }
         return node?.hostname ?? "\(id.raw)"
+    }
+}
+
+extension JournalSpace {
+    fileprivate var problem: String? {
+        let advice = "free space in the state directory"
+        return switch self {
+        case .enough: nil
+        case .low: "this manager's disk is nearly full, so it leads only if no other can; \(advice)"
+        case .scarce: "this manager's disk is full, so it accepts only removals; \(advice)"
+        case .exhausted: "this manager's disk is full, and its Raft log too; \(advice)"
+        }
     }
 }
