@@ -44,7 +44,7 @@ struct HealingTests {
         let (world, place) = try calm(.worker, isChosen: true)
         let machine = world.machines[place]
         let containers = machine.engine.running
-        machine.isDiskFull = true
+        machine.disk.isFull = true
         world.strike(.kill, place, for: 1_000)
         world.advance(milliseconds: 9_000)
         #expect(machine.folder.orders.assignment == nil)

@@ -37,12 +37,12 @@ struct ManagersTests {
             let place = try #require(world.machines.firstIndex { $0.role == .worker })
             let machine = world.machines[place]
             let id = try #require(machine.node)
-            machine.isDiskFull = true
+            machine.disk.isFull = true
             world.submit([try #require(world.state.node(id)).update(role: .manager)])
             world.advance(milliseconds: 8_000)
             #expect(machine.daemon?.engine.storageProblem?.contains("no space left") == true)
             #expect(world.state.node(id)?.manager == nil)
-            machine.isDiskFull = false
+            machine.disk.isFull = false
             world.advance(milliseconds: 8_000)
             #expect(machine.role == .manager && machine.daemon?.engine.storageProblem == nil)
             let seat = try #require(world.state.node(id)?.manager?.raftID)

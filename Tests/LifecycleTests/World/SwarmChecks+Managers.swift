@@ -18,7 +18,7 @@ extension SwarmWorld {
         current.filter { manager in
             guard let machine = manager.machine else { return false }
             return manager.isUp && machine.isReachable && !machine.faults.contains(.disk)
-                && !machine.isLogFull
+                && !machine.disk.isLogFull
         }
     }
 

@@ -12,6 +12,16 @@ final class SwarmMachine {
         var lock: [UInt8]?
     }
 
+    /// The room in the state directory.
+    struct Disk {
+        /// Whether every write fails, except those to the spare segments of a manager's log.
+        var isFull = false
+        /// Whether these are used up too.
+        var isLogFull = false
+        /// The run of the node whose orders cannot be stored, and since when.
+        var failedWrite: (boot: Int, generation: Int, since: Moment)?
+    }
+
     let name: String
     /// How many nanoseconds its calendar is ahead.
     var clockError: Int64
@@ -19,12 +29,7 @@ final class SwarmMachine {
     var rules: RulesVersion
     var engine = ModelEngine()
     var folder = Folder()
-    /// Whether every write fails, except those to the spare segments of a manager's log.
-    var isDiskFull = false
-    /// Whether these are used up too.
-    var isLogFull = false
-    /// The run of the node whose orders cannot be stored, and since when.
-    var failedWrite: (boot: Int, generation: Int, since: Moment)?
+    var disk = Disk()
     /// Nil for a machine that does not tell its addresses.
     var addresses: MachineAddresses?
     /// Nil while it does not run.

@@ -76,7 +76,7 @@ extension SwarmWorld {
             case .reply(let id, let fault): checkReply(to: id, fault, place)
             case .begin(let id, let step): begin(step, id, place)
             case .cancel: endCall(place)
-            case .store where machines[place].isDiskFull:
+            case .store where machines[place].disk.isFull:
                 daemon.engine.handle(.stored(Self.noSpace), at: now)
             case .store(let member):
                 machines[place].folder.member = member
@@ -133,7 +133,7 @@ extension SwarmWorld {
             var facts = NodeFacts(machine: Self.description(of: machine.name))
             facts.whole = facts.machine
             facts.addresses = machine.addresses
-            if machine.isDiskFull { facts.problem = "its disk is full" }
+            if machine.disk.isFull { facts.problem = "its disk is full" }
             daemon.engine.handle(.node(.facts(facts)), at: now)
         }
     }

@@ -18,9 +18,9 @@ extension SwarmWorld {
         note("the disk of \(machine.name) is full for \(duration) ms")
         figures["full", default: 0] += 1
         checks.faults += 1
-        machine.isDiskFull = true
+        machine.disk.isFull = true
         // The journal's spare segments last for a while, or are used up.
-        machine.isLogFull = generator.isLucky(percent: 50)
+        machine.disk.isLogFull = generator.isLucky(percent: 50)
         tellSpace(on: place)
         later(duration) { world in
             world.checkListed(on: machine)
@@ -30,11 +30,10 @@ extension SwarmWorld {
     }
 
     func emptyDisk(of place: Int) {
-        guard machines[place].isDiskFull else { return }
+        guard machines[place].disk.isFull else { return }
         note("the disk of \(machines[place].name) has room")
         checks.faults += 1
-        (machines[place].isDiskFull, machines[place].isLogFull) = (false, false)
-        machines[place].failedWrite = nil
+        machines[place].disk = SwarmMachine.Disk()
         tellSpace(on: place)
     }
 
@@ -43,8 +42,8 @@ extension SwarmWorld {
         guard let manager = manager(on: place), manager.isUp, let member = manager.member,
             plan.hasFullDisks
         else { return }
-        member.raft.isLowOnStorage = machines[place].isDiskFull
-        member.raft.handle(.storageIsShort(machines[place].isLogFull), at: now)
+        member.raft.isLowOnStorage = machines[place].disk.isFull
+        member.raft.handle(.storageIsShort(machines[place].disk.isLogFull), at: now)
     }
 
     /// Stores orders as `StoredOrders` does; `isComplete` is the answer to `storeAll`.
@@ -55,24 +54,24 @@ extension SwarmWorld {
         _ write: (inout NodeOrders) -> Void
     ) {
         guard let daemon = machine.daemon else { return }
-        guard machine.isDiskFull else {
+        guard machine.disk.isFull else {
             write(&machine.folder.orders)
             if isComplete { daemon.engine.handle(.node(.stored(nil)), at: now) }
             return
         }
         figures["unstored", default: 0] += 1
         if hasTasks { machine.folder.orders.assignment = nil }
-        if machine.failedWrite?.generation != daemon.generation
-            || machine.failedWrite?.boot != machine.boot
+        if machine.disk.failedWrite?.generation != daemon.generation
+            || machine.disk.failedWrite?.boot != machine.boot
         {
-            machine.failedWrite = (machine.boot, daemon.generation, now)
+            machine.disk.failedWrite = (machine.boot, daemon.generation, now)
         }
         daemon.engine.handle(.node(.stored(Self.noSpace)), at: now)
     }
 
     /// A write that has failed for more than ten seconds is on the node's list of problems.
     private func checkListed(on machine: SwarmMachine) {
-        guard let failed = machine.failedWrite, let daemon = machine.daemon,
+        guard let failed = machine.disk.failedWrite, let daemon = machine.daemon,
             (failed.boot, failed.generation) == (machine.boot, daemon.generation),
             now.milliseconds(since: failed.since) > 12_000
         else { return }

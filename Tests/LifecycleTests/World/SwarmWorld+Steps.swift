@@ -73,7 +73,7 @@ extension SwarmWorld {
         _ place: Int
     ) throws(NodeFault) -> NodeStep.Outcome {
         let (machine, manager) = (machines[place], manager(on: place))
-        if machine.isDiskFull, step.isWriting { throw Self.noSpace }
+        if machine.disk.isFull, step.isWriting { throw Self.noSpace }
         switch step {
         case .read:
             guard var member = machine.folder.member else {
