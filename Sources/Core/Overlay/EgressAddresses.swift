@@ -18,8 +18,8 @@ struct EgressAddresses {
         // The first address of the block names it, the last one reaches all interfaces.
         last = gateway.address.address.value - 1 + size - 2
         taken = Set(containers.compactMap(\.egress)).union([gateway.address.address])
-        for (name, device) in view.node.sorted(by: { $0.key < $1.key }) {
-            guard OverlayLayout.isPort(name, in: .node), let mark = LegMark(device.mark),
+        for name in view.node.keys.sorted() {
+            guard let mark = view.node[name]?.legMark, OverlayLayout.isPort(name, in: .node),
                 mark.address.subnet == gateway.address.subnet,
                 taken.insert(mark.address.address).inserted
             else { continue }

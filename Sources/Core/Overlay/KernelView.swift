@@ -110,7 +110,9 @@ package struct NetworkDevice: Hashable, Sendable {
 
     package var kind: Kind
     /// The device's alias.
-    package var mark: String
+    package var mark: String { didSet { legMark = LegMark(mark) } }
+    /// What the alias says, if it is that of a leg's port; each plan asks this of every port.
+    private(set) var legMark: LegMark?
     package var mtu: Int
     /// IPv4 addresses in ascending order.
     package var addresses: [InterfaceIP]
@@ -133,6 +135,7 @@ package struct NetworkDevice: Hashable, Sendable {
     ) {
         self.kind = kind
         self.mark = mark
+        legMark = LegMark(mark)
         self.mtu = mtu
         self.addresses = addresses
         self.bridge = bridge

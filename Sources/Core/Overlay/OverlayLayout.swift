@@ -16,18 +16,6 @@ struct OverlayLayout {
         /// Whether the port exchanges no packets with other containers.
         let isIsolated: Bool
         let routes: [Route]
-
-        /// The port as the kernel shows it when it is complete.
-        var device: NetworkDevice {
-            NetworkDevice(
-                kind: .port,
-                mark: mark.description,
-                mtu: mtu,
-                bridge: bridge,
-                isIsolated: isIsolated,
-                isUp: true
-            )
-        }
     }
 
     struct Route: Hashable {

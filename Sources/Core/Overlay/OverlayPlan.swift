@@ -108,23 +108,20 @@ package struct OverlayPlan: Sendable {
         in place: OverlayPlace,
         _ devices: [String: NetworkDevice]
     ) -> [OverlayOperation] {
-        devices.sorted { $0.key < $1.key }.compactMap { name, device in
-            guard OverlayLayout.isPort(name, in: place) else { return nil }
-            let wanted = layout.leg(name, in: place)
-            if let wanted, isKept(wanted) { return nil }
-            if !tables.isComplete, wanted == nil, let owner = LegMark(device.mark)?.container,
-                !layout.knows(owner)
-            {
-                return nil
-            }
-            return OverlayOperation(place: place, action: .remove(name))
+        // Unordered: the result is sorted.
+        let names = devices.keys.filter { name in
+            if let wanted = layout.leg(name, in: place) { return !isKept(wanted) }
+            guard OverlayLayout.isPort(name, in: place) else { return false }
+            return tables.isComplete
+                || devices[name]?.legMark.map { layout.knows($0.container) } ?? true
         }
+        return names.sorted().map { OverlayOperation(place: place, action: .remove($0)) }
     }
 
     /// Whether the leg is there as described, up to its membership in the bridge.
     private func isKept(_ leg: OverlayLayout.Leg) -> Bool {
         guard let shown = view.device(leg.port, in: leg.place) else { return false }
-        return shown.kind == .port && shown.mark == leg.mark.description && shown.mtu == leg.mtu
+        return shown.kind == .port && shown.legMark == leg.mark && shown.mtu == leg.mtu
             && (leg.isIsolated || !shown.isIsolated)
     }
 
@@ -212,7 +209,8 @@ package struct OverlayPlan: Sendable {
             spaces += view.networks.sorted { $0.key < $1.key }
                 .filter { !ids.contains($0.key) }.map(\.value)
         }
-        let devices = spaces.flatMap { $0.sorted { $0.key < $1.key } }
+        // Unordered: numbers and nodes are sorted.
+        let devices = spaces.flatMap { $0.filter { $0.value.kind != .port } }
         let numbers = devices.compactMap { NetworkTunnels.number($0.key) }.sorted()
         if let end = tables.tunnel, !numbers.isEmpty {
             let nodes = Set(devices.flatMap(\.value.rows.nodes.values)).sorted()
@@ -346,7 +344,11 @@ package struct OverlayPlan: Sendable {
     }
 
     private func hasJoined(_ leg: OverlayLayout.Leg) -> Bool {
-        !rebuilt.contains(leg.place) && view.device(leg.port, in: leg.place) == leg.device
+        guard !rebuilt.contains(leg.place), let shown = view.device(leg.port, in: leg.place) else {
+            return false
+        }
+        return shown.bridge == leg.bridge && shown.isIsolated == leg.isIsolated && shown.isUp
+            && shown.addresses.isEmpty
     }
 }
 
