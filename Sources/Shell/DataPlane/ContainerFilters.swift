@@ -19,12 +19,16 @@ final class ContainerFilters: Sendable {
     }
 
     private let table: String
+    private let templates: FilterTemplates
     private let filters = Mutex<[NamespacePath: Filter]>([:])
 
     /// Whether backends have changed since the current run began, which must not undo that.
     let isOvertaken = Atomic(false)
 
-    init(_ settings: DataPlaneSettings) { table = settings.filterTable }
+    init(_ settings: DataPlaneSettings) {
+        table = settings.filterTable
+        templates = FilterTemplates(table: table)
+    }
 
     /// Removes the rules of all containers but these.
     ///
@@ -83,7 +87,12 @@ final class ContainerFilters: Sendable {
             if case .container(let leg?) = balance.role {
                 try socket.keepReplyPath(device: leg.interface, table: table)
             }
-            try program.run()
+            if balance.services.isEmpty, balance.ports.isEmpty {
+                // Each new container gets its rules without elements first.
+                try templates.load(program.input, by: socket) { _ = try program.run() }
+            } else {
+                try program.run()
+            }
             let filter = Filter(
                 socket: socket,
                 namespace: try FileIdentity(path: "/proc/thread-self/ns/net").inode,

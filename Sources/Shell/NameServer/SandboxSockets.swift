@@ -45,6 +45,7 @@ struct SandboxSockets: Sendable {
     }
 
     private static let freePortAttemptsMax = 16
+    private static let templates = FilterTemplates(table: "waggle-dns")
 
     private func openOnce(at endpoint: SocketEndpoint) throws(SystemError) -> OpenedSockets {
         var sockets: [SandboxSocket] = []
@@ -84,7 +85,10 @@ struct SandboxSockets: Sendable {
         let opened = try open(at: high)
         let port = opened.endpoint.port
         do throws(Program.Failure) {
-            if (try? Program.run("nft", ["-f", "-"], input: Self.rules(port: port))) == nil {
+            let loaded: Void? = try? Self.templates.load("", port: port) {
+                try Program.run("nft", ["-f", "-"], input: Self.rules(port: port))
+            }
+            if loaded == nil {
                 try Program.run("nft", ["-f", "-"], input: Self.trackingRules(port: port))
             }
         } catch {
