@@ -1,5 +1,6 @@
 import LinuxSystem
 package import Overlay
+import Synchronization
 
 /// Carries out operations by netlink, `ip`, `nft` and `iptables`; its calls wait for the kernel.
 package struct OperationRunner: Sendable {
@@ -25,6 +26,38 @@ package struct OperationRunner: Sendable {
         case rows([TunnelRow], tunnel: String)
         case wireGuard(String, mtu: Int, namespace: String)
         case wait(milliseconds: Int32)
+    }
+
+    /// Threads for the containers of one plan; the kernel changes one interface at a time.
+    private static let threadsMax = 4
+
+    /// Carries out the first step, and those of other containers after it side by side.
+    ///
+    /// Returns for each of them why it failed.
+    func run(next steps: ArraySlice<OverlayPlan.Step>) -> [String?] {
+        // A change of backends alone takes less time than the start of a thread.
+        let together = Array(
+            steps.prefix { step in
+                guard case .container(let id) = step.subject, id != .mesh else { return false }
+                return !step.operations.allSatisfy(\.action.isChangeOfBalance)
+            }
+        )
+        guard together.count > 1 else { return steps.prefix(1).map { run($0.operations) } }
+        let next = Atomic(0)
+        let outcomes = Mutex([String?](repeating: nil, count: together.count))
+        let work = { @Sendable in
+            while case let place = next.add(1, ordering: .relaxed).oldValue, place < together.count
+            {
+                let outcome = run(together[place].operations)
+                outcomes.withLock { $0[place] = outcome }
+            }
+        }
+        let helpers = (1..<min(together.count, Self.threadsMax)).compactMap { _ in
+            try? PinnedThread(name: "waggle-overlay", body: work)
+        }
+        work()
+        for helper in helpers { helper.join() }
+        return outcomes.withLock { $0 }
     }
 
     /// Carries out the operations in order, up to the first that fails; returns why it did.

@@ -200,8 +200,10 @@ struct Reconciler: Sendable {
         let runner = OperationRunner(settings: settings, filters: memory.filters)
         var view = view
         var problems: [OverlayProblem] = []
-        for step in plan.steps {
-            if let reason = runner.run(step.operations) {
+        var outcomes: ArraySlice<String?> = []
+        for (place, step) in plan.steps.enumerated() {
+            if outcomes.isEmpty { outcomes = runner.run(next: plan.steps[place...])[...] }
+            if let reason = outcomes.removeFirst() {
                 problems.append(OverlayProblem(step.subject, reason))
                 if step.subject == .node { break }
                 continue
