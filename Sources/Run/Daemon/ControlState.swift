@@ -73,7 +73,7 @@ struct ControlState: ~Copyable {
     enum Durability {
         /// It fails, as that of a command does.
         case required
-        /// It is stored later: what a container does cannot be refused.
+        /// It is stored later, with others: what a container does cannot be refused.
         case eventual
     }
 
@@ -96,7 +96,7 @@ struct ControlState: ~Copyable {
         do throws(SystemError) {
             switch durability {
             case .required: try saved.append(changes)
-            case .eventual: saved.appendOrCatchUp(changes, logger)
+            case .eventual: saved.appendLater(changes)
             }
         } catch {
             logger.error(
@@ -144,7 +144,7 @@ struct ControlState: ~Copyable {
         for change in changes {
             logger.info("removed", metadata: ["what": "\(change.subject)", "why": "\(reason)"])
         }
-        saved.appendOrCatchUp(changes, logger)
+        saved.appendLater(changes)
         let effect = registry.apply(checked: changes, at: Clock.now())
         tellKeeper(effect)
         show(effect)
@@ -245,11 +245,13 @@ struct ControlState: ~Copyable {
         let moments = [
             hasWork ? now : nil, registry.nextWake(), keeper.nextWake?.moment, waiters.nextWake,
             host.upstreams.due, awaited.nextWake, gossip.tables.nextWake, saved.nextCatchUp,
+            saved.nextFlush,
         ]
         return moments.compactMap { $0 }.min()
     }
 
     mutating func wake(at now: Moment) {
+        if let due = saved.nextFlush, due <= now { saved.flush(logger) }
         saved.continueRewrite(registry, logger)
         if saved.nextCatchUp != nil { rewriteIfDue() }
         let expired = registry.expiredEndpoints(at: now)
@@ -284,6 +286,7 @@ struct ControlState: ~Copyable {
 
     /// Closes everything; redirect rules of sandboxes stay for the next start.
     mutating func close() {
+        saved.flush(logger)
         waiters.resumeAll()
         gossip.readers.endAudits(nil)
         server.stop(keepsReading: !host.store.isCertain)

@@ -17,6 +17,9 @@ struct RegistryLog: ~Copyable {
     /// The time between attempts to rewrite a log that lacks changes.
     private static let retryMilliseconds: UInt64 = 2000
 
+    /// How long changes that no user waits for are collected, so that they share one sync.
+    private static let batchMilliseconds: UInt64 = 200
+
     /// Endpoints written per step of a rewrite.
     private static let stepEndpoints = 2000
 
@@ -26,6 +29,10 @@ struct RegistryLog: ~Copyable {
     /// Why the log lacks changes that were applied; nil once a rewrite has added them.
     private(set) var problem: SystemError?
     private var lastAttempt = Moment.zero
+    /// The records of changes that are applied and not written yet.
+    private var pending: [[UInt8]] = []
+    /// When to write them.
+    private(set) var nextFlush: Moment?
 
     /// A rewrite in progress.
     private struct Rewrite: ~Copyable {
@@ -63,13 +70,27 @@ struct RegistryLog: ~Copyable {
     /// On failure none of them is stored.
     mutating func append(_ changes: [Change]) throws(SystemError) {
         let records = changes.compactMap { Self.record($0)?.bytes }
-        if !records.isEmpty { try log.append(all: records) }
+        if records.isEmpty { return }
+        try log.append(all: pending + records)
+        (pending, nextFlush) = ([], nil)
     }
 
-    /// Writes changes that are applied in any case; if that fails, a later rewrite adds them.
-    mutating func appendOrCatchUp(_ changes: [Change], _ logger: Logger) {
+    /// Notes changes that are applied in any case, for the next `flush`.
+    ///
+    /// After a crash before that, the daemon derives them again from its containers.
+    mutating func appendLater(_ changes: [Change]) {
+        pending += changes.compactMap { Self.record($0)?.bytes }
+        if nextFlush == nil, !pending.isEmpty {
+            nextFlush = Clock.now().advanced(milliseconds: Self.batchMilliseconds)
+        }
+    }
+
+    /// Writes the changes of `appendLater`; if that fails, a later rewrite adds them.
+    mutating func flush(_ logger: Logger) {
+        if pending.isEmpty { return }
+        defer { (pending, nextFlush) = ([], nil) }
         do throws(SystemError) {
-            try append(changes)
+            try log.append(all: pending)
         } catch {
             if problem == nil {
                 lastAttempt = Clock.now()
@@ -99,6 +120,7 @@ struct RegistryLog: ~Copyable {
     /// Starts a rewrite if the log has grown, or lacks changes.
     mutating func beginRewriteIfDue(_ registry: borrowing Registry, _ logger: Logger) {
         guard needsRewrite || nextCatchUp ?? .distantFuture <= Clock.now() else { return }
+        flush(logger)
         do throws(SystemError) {
             try beginRewrite(registry)
         } catch {
