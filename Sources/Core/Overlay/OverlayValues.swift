@@ -47,6 +47,9 @@ package struct NamespacePath: Hashable, Comparable, Sendable, CustomStringConver
         description = "/proc/\(pid)/ns/net"
     }
 
+    /// Whether the path ends with a process.
+    package var isOfProcess: Bool { description.hasSuffix("/ns/net") }
+
     /// The namespace that a process has open.
     package init(descriptor: Int32, of pid: Int32) {
         description = "/proc/\(pid)/fd/\(descriptor)"

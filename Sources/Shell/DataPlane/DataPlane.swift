@@ -29,6 +29,8 @@ package final class DataPlane: Sendable {
         var dead: [OverlayID: Set<IPv4Address>] = [:]
         /// What to look at in the kernel even if everything succeeded before.
         var repair: RepairScope?
+        /// The namespaces of containers that would end with their processes.
+        var held: [OverlayID: HeldNamespace] = [:]
         /// Callers whose changes are not in the kernel yet.
         var waiting: [CheckedContinuation<[OverlayProblem], Never>] = []
         var isRunning = false
@@ -90,7 +92,7 @@ package final class DataPlane: Sendable {
     /// Removes all networks, legs and rules, and the gateway bridge, for `swarm leave`.
     package func removeAll() async throws(OverlayProblem) {
         let problems = await submit { state in
-            (state.tables, state.isBalancing) = (OverlayTables(), false)
+            (state.tables, state.held, state.isBalancing) = (OverlayTables(), [:], false)
             // The last look at the kernel may be older than the namespace of the mesh.
             state.repair = .all
         }
@@ -151,24 +153,34 @@ package final class DataPlane: Sendable {
         _ container: AttachedContainer,
         to networks: [OverlayNetwork]
     ) async throws(OverlayProblem) {
-        // A container that starts again may have a new namespace under the old path.
-        if tables.containers.contains(where: { $0.id == container.id }) {
-            state.withLock { $0.repair = .all }
-        }
-        let problems = await change { tables in
-            tables.networks.removeAll { old in networks.contains { $0.id == old.id } }
-            tables.networks += networks
+        let (held, former) = (hold(container), state.withLock { $0.held[container.id] })
+        let problems = await submit { state in
             var container = container
-            if let place = tables.containers.firstIndex(where: { $0.id == container.id }) {
-                container.keepInterfaces(of: tables.containers.remove(at: place))
+            container.namespace = held?.path ?? container.namespace
+            (state.held[container.id], state.isBalancing) = (held, false)
+            state.tables.networks.removeAll { old in networks.contains { $0.id == old.id } }
+            state.tables.networks += networks
+            if let place = state.tables.containers.firstIndex(where: { $0.id == container.id }) {
+                container.keepInterfaces(of: state.tables.containers.remove(at: place))
+                // A container that starts again may have a new namespace under the old path.
+                if held == nil || held !== former { state.repair = .all }
             }
-            tables.containers.append(container)
+            state.tables.containers.append(container)
         }
         let parts =
             container.legs.map { OverlaySubject.network($0.network) }
             + container.hostPorts.keys.map { .port($0) }
             + (networks.contains(where: \.isEncrypted) ? [.encryption] : [])
         try Self.check(problems, parts + [.gateway, .container(container.id)])
+    }
+
+    /// Opens the namespace of a process, whose interfaces have to outlast it; nil for any other.
+    private func hold(_ container: AttachedContainer) -> HeldNamespace? {
+        guard container.namespace.isOfProcess, !settings.isForeign,
+            let new = try? HeldNamespace(container.namespace)
+        else { return nil }
+        let known = state.withLock { $0.held[container.id] }
+        return known?.identity == new.identity ? known : new
     }
 
     /// Notes that the daemon has just loaded the rules of a container's resolver.
@@ -197,7 +209,8 @@ package final class DataPlane: Sendable {
     /// lose its name and its last process at once. `repair` tells what could not be removed.
     package func detach(_ container: OverlayID) async -> [OverlayProblem] {
         let path = tables.containers.first { $0.id == container }?.namespace
-        guard let held = path.flatMap({ try? HeldNamespace($0) }) else {
+        let known = state.withLock { $0.held.removeValue(forKey: container) }
+        guard let held = path.flatMap({ known ?? (try? HeldNamespace($0)) }) else {
             return await change { tables in tables.containers.removeAll { $0.id == container } }
         }
         Task {
@@ -227,15 +240,17 @@ package final class DataPlane: Sendable {
         let view =
             containers.isEmpty || settings.isForeign
             ? nil : try? await onThread { () throws(OverlayProblem) in try reader.view() }.get()
-        return await change { tables in
-            tables.networks = networks
-            tables.containers = containers
-            if let view {
-                for place in containers.indices {
-                    tables.containers[place].keepInterfaces(in: view)
-                }
+        let held = containers.map(hold)
+        return await submit { state in
+            (state.tables.networks, state.tables.containers, state.held) = (
+                networks, containers, [:]
+            )
+            for (place, namespace) in held.enumerated() {
+                state.held[containers[place].id] = namespace
+                if let namespace { state.tables.containers[place].namespace = namespace.path }
+                if let view { state.tables.containers[place].keepInterfaces(in: view) }
             }
-            tables.isComplete = true
+            (state.tables.isComplete, state.isBalancing) = (true, false)
         }
     }
 

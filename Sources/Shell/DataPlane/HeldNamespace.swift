@@ -7,9 +7,13 @@ final class HeldNamespace: Sendable {
     private let descriptor: Descriptor
     /// Leads to the namespace as long as this object lives.
     let path: NamespacePath
+    let identity: FileIdentity
 
     init(_ path: NamespacePath) throws(SystemError) {
-        descriptor = try Descriptor.open(path: path.description)
-        self.path = NamespacePath(descriptor: descriptor.raw, of: getpid())
+        let descriptor = try Descriptor.open(path: path.description)
+        let own = NamespacePath(descriptor: descriptor.raw, of: getpid())
+        identity = try FileIdentity(path: own.description)
+        self.path = own
+        self.descriptor = descriptor
     }
 }
