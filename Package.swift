@@ -164,6 +164,19 @@ let package = Package(
             providers: [.apt(["libssl-dev"])]
         ),
         system("LinuxSystem", ["CLinux", "Base"]),
+        .plugin(
+            name: "GateCompiler",
+            capability: .buildTool(),
+            path: "Sources/System/GateCompiler"
+        ),
+        .target(
+            name: "Gate",
+            dependencies: ["LinuxSystem", "Base"],
+            path: "Sources/System/Gate",
+            exclude: ["Program"],
+            swiftSettings: house,
+            plugins: ["GateCompiler"]
+        ),
         system("OpenSSL", ["COpenSSL", "LinuxSystem"]),
         system("HTTPClient", [nioCore, nioEmbedded, nioPosix, nioHTTP1]),
         system("Journal", ["LinuxSystem", "JournalWire", "OpenSSL", "Base"]),
@@ -216,7 +229,7 @@ let package = Package(
                 "JSONWire", "Containers", "Gossip", "GossipWire", "GossipNode", "ClusterWire",
                 "Agent", "ClusterPort", "DataPlane", "DockerWire", "HTTPClient", "Journal",
                 "JournalWire", "Manager", "OpenSSL", "Overlay", "Raft", "RaftNode", "SwarmCore",
-                "Configuration", "Node", "NodeStore", logging, unixSignals,
+                "Configuration", "Gate", "Node", "NodeStore", logging, unixSignals,
             ],
             path: "Sources/Run/Daemon",
             swiftSettings: house

@@ -22,7 +22,7 @@ struct ImportTests {
         ]
         let system: Set = [
             "CLinux", "CLDNS", "COpenSSL", "HTTPClient", "LinuxSystem", "Journal", "LDNS",
-            "OpenSSL",
+            "OpenSSL", "Gate",
         ]
         for (target, uses) in Rooms.uses {
             if core.contains(target) {

@@ -5,6 +5,7 @@
 #include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/capability.h>
 #include <linux/errqueue.h>
 #include <linux/magic.h>
 #include <linux/openat2.h>
@@ -28,6 +29,7 @@
 #include <sys/syscall.h>
 #include <sys/un.h>
 #include <sys/vfs.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 // Space for one IP_PKTINFO or IPV6_PKTINFO message.
@@ -564,6 +566,33 @@ int waggle_is_in_memory(const char *path) {
     struct statfs found;
     if (statfs(path, &found) != 0) return -errno;
     return found.f_type == TMPFS_MAGIC || found.f_type == RAMFS_MAGIC;
+}
+
+int waggle_permit_capabilities(int file, uint64_t permitted) {
+    struct vfs_cap_data value = {
+        .magic_etc = htole32(VFS_CAP_REVISION_2),
+        .data = {{.permitted = htole32((uint32_t)permitted)},
+                 {.permitted = htole32((uint32_t)(permitted >> 32))}},
+    };
+    return fsetxattr(file, "security.capability", &value, sizeof value, 0) == 0 ? 0 : -errno;
+}
+
+int waggle_connect_abstract(const char *name, int timeout_seconds) {
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    size_t length = strnlen(name, sizeof address.sun_path - 1);
+    memcpy(address.sun_path + 1, name, length);
+    int connection = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (connection < 0) return -errno;
+    struct timeval timeout = {.tv_sec = timeout_seconds};
+    socklen_t size = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + length);
+    if (setsockopt(connection, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout) == 0 &&
+        setsockopt(connection, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout) == 0 &&
+        connect(connection, (struct sockaddr *)&address, size) == 0) {
+        return connection;
+    }
+    int code = errno;
+    close(connection);
+    return -code;
 }
 
 int waggle_memory_file(void) {

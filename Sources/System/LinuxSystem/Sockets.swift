@@ -251,6 +251,18 @@ package enum Sockets {
         package consuming func takeDescriptor() -> Descriptor { descriptor }
     }
 
+    /// Connects to an abstract Unix socket of this thread's network namespace.
+    ///
+    /// Unlike the others, this socket blocks, for at most `timeoutSeconds` in each call.
+    package static func stream(
+        toAbstract name: String,
+        timeoutSeconds: Int32
+    ) throws(SystemError) -> Descriptor {
+        let raw = unsafe waggle_connect_abstract(name, timeoutSeconds)
+        if raw < 0 { throw SystemError("connect @\(name)", code: -raw) }
+        return Descriptor(owning: raw)
+    }
+
     /// Reads up to `bytesMax` bytes into `buffer`; nil when none are available, 0 at the end of a
     /// stream.
     package static func receive(

@@ -22,6 +22,8 @@ enum Rooms {
         "JournalWire": [],
         // System
         "LinuxSystem": ["CLinux"],
+        "Gate": ["LinuxSystem"],
+        "GateCompiler": [],
         "HTTPClient": [],
         "Journal": ["LinuxSystem", "JournalWire", "OpenSSL"],
         "LDNS": ["CLDNS"],
@@ -63,6 +65,7 @@ enum Rooms {
         "ClusterWire": ["SwiftProtobuf"],
         "DataPlane": ["NIOCore", "NIOPosix"],
         "DockerWire": ["FoundationEssentials"],
+        "GateCompiler": ["Foundation", "PackagePlugin"],
         "HTTPAPI": ["NIOCore", "NIOHTTP1", "NIOPosix"],
         "HTTPClient": ["NIOCore", "NIOEmbedded", "NIOHTTP1", "NIOPosix"],
         "Manager": [

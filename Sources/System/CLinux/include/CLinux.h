@@ -56,6 +56,10 @@ unsigned waggle_sender_queued(const waggle_sender *sender);
 unsigned waggle_sender_send(waggle_sender *sender, int socket);
 // Whether the files of a folder are in memory and on no disk: 1, 0 or -errno.
 int waggle_is_in_memory(const char *path);
+// Sets the permitted capabilities of a program's file, and none as effective; returns 0 or -errno.
+int waggle_permit_capabilities(int file, uint64_t permitted);
+// Connects to an abstract Unix socket; returns a socket that blocks up to the timeout, or -errno.
+int waggle_connect_abstract(const char *name, int timeout_seconds);
 // Queues the ICMP errors for datagrams that a socket sent; returns 0 or -errno.
 int waggle_keep_errors(int socket);
 // One queued error: the errno, and the datagram's destination as in `waggle_datagram`. `code` is 0
