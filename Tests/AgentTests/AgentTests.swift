@@ -14,7 +14,7 @@ struct AgentTests {
             let task = SwarmTask.web()
             managers.add([task])
             try await managers.wait(task.id, .running)
-            #expect(managers.calls(task.id) == ["wire", "serve", "announce"])
+            #expect(managers.calls(task.id) == ["wire", "serve", "release", "announce"])
             let status = try #require(managers.status(task.id))
             #expect(status.message == "started")
             #expect(status.time > .zero)
@@ -110,8 +110,7 @@ struct AgentTests {
         try await withAgent({ $0.images = [image] }) { _, engine, managers in
             managers.add([.web(image: image)])
             try await managers.wait(SwarmTask.web().id, .running)
-            // The image of the network container was imported by the same route.
-            #expect(engine.with { $0.requests["POST images create"] } == 1)
+            #expect(engine.with { $0.requests["POST images create"] } == nil)
         }
     }
 
@@ -136,6 +135,26 @@ struct AgentTests {
         }
     }
 
+    @Test(
+        "checks that began before the program count for nothing",
+        arguments: ["healthy", "unhealthy"]
+    )
+    func earlyChecks(result: String) async throws {
+        try await withAgent { _, engine, managers in
+            let task = SwarmTask.web { $0.healthCheck = HealthConfig() }
+            managers.add([task])
+            try await engine.wait { _ in managers.calls(task.id).contains("release") }
+            let looks = engine.with { state in
+                state.setHealth("web.1.task1", result, time: "2000-01-01T00:00:00Z")
+                return state.requests["GET containers json"] ?? 0
+            }
+            try await engine.wait { $0.requests["GET containers json"] ?? 0 > looks + 2 }
+            #expect(managers.status(task.id)?.state == .starting)
+            engine.with { $0.setHealth("web.1.task1", "healthy") }
+            try await managers.wait(task.id, .running)
+        }
+    }
+
     @Test("a restarted agent takes over the containers that run")
     func restartedAgent() async throws {
         try await withEngine { engine in
@@ -149,7 +168,7 @@ struct AgentTests {
             managers.delete(gone.id)
             managers.forgetCalls()
             try await managers.run(engine: engine.socketPath) { _ in
-                try await engine.wait { $0.containers.count == 2 }
+                try await engine.wait { $0.containers.count == 1 }
                 let isServed = try await Patience.wait { managers.calls(kept.id).count == 3 }
                 #expect(isServed)
                 #expect(managers.calls(kept.id) == ["wire", "serve", "announce"])
@@ -194,7 +213,7 @@ struct AgentTests {
             let tasks = (1...4).map { SwarmTask.web($0) }
             managers.add(tasks)
             for task in tasks { try await managers.wait(task.id, .running) }
-            #expect(engine.with { $0.containers.count } == 8)
+            #expect(engine.with { $0.containers.count } == 4)
             #expect(engine.with { $0.containers.values.allSatisfy { $0.starts == 1 } })
         }
     }
@@ -214,7 +233,7 @@ struct AgentTests {
             managers.add([task])
             try await managers.run(engine: engine.socketPath, rules: rules) { _ in
                 try await managers.wait(task.id, .running)
-                #expect(engine.with { $0.containers.values.map(\.starts) } == [1, 1])
+                #expect(engine.with { $0.containers.values.map(\.starts) } == [1])
                 managers.want(task.id, .shutdown)
                 managers.delete(task.id)
                 try await engine.wait { $0.containers.isEmpty }
@@ -229,7 +248,7 @@ struct AgentTests {
             managers.add((1...100).map { SwarmTask.web($0) })
             let isRunning = try await Patience.wait { managers.count(.running) == 100 }
             #expect(isRunning)
-            #expect(engine.with { $0.containers.count } == 200)
+            #expect(engine.with { $0.containers.count } == 100)
             let isGone = await agent.leave(timeoutMilliseconds: 60_000)
             #expect(isGone)
         }

@@ -54,7 +54,6 @@ struct ContainerFileTests {
         try await withAgent { _, engine, managers in
             let task = Self.task
             managers.add([task])
-            try await engine.wait { $0.find("waggle-net-task1") != nil }
             let text = "waiting for managers to send the secret key"
             let isShown = try await Patience.wait { managers.status(task.id)?.error == text }
             #expect(isShown)

@@ -6,15 +6,15 @@ import Testing
 
 @Suite("What users change at the engine")
 struct EngineChangesTests {
-    @Test("a task starts after the pause image was pruned")
-    func prune() async throws {
-        try await withAgent { _, engine, managers in
-            try await engine.wait { $0.images.contains(PauseImage.name) }
-            engine.with { _ = $0.images.remove(PauseImage.name) }
-            let task = SwarmTask.web()
-            managers.add([task])
-            try await managers.wait(task.id, .running)
-        }
+    @Test("dockerd's settings come from its flags and from daemon.json")
+    func settings() {
+        var settings = EngineSettings()
+        settings.take(
+            flags: ["dockerd", "--dns-search", "a.test", "--dns-opt=rotate"],
+            file: ["init": true, "host-gateway-ip": "192.0.2.9", "dns-search": ["b.test"]]
+        )
+        #expect(settings.usesInit && settings.hostGateways == ["192.0.2.9"])
+        #expect(settings.dnsSearch == ["a.test", "b.test"] && settings.dnsOptions == ["rotate"])
     }
 
     @Test("enabled managed plugins count as the node's log and volume drivers")
@@ -40,9 +40,7 @@ struct EngineChangesTests {
     @Test("with remapped users, a file gets the owners that they have on the node")
     func owners() {
         let map = OwnerMap(users: "  0 100000 1000\n 1000 300000 10\n", groups: "0 200000 65536\n")
-        let file = map.onNode(
-            ContainerFile(path: "/a", bytes: [], user: 1001, group: 5, mode: 0o400)
-        )
-        #expect(file.user == 300_001 && file.group == 200_005)
+        #expect(map.isRemapped && map.onNode(user: 1001, group: 5) == (300_001, 200_005))
+        #expect(!OwnerMap(users: "0 0 4294967295\n", groups: "0 0 4294967295\n").isRemapped)
     }
 }

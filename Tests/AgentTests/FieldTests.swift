@@ -99,11 +99,9 @@ struct FieldTests {
                 template.spec = try #require(state.allServices.first).spec.task
                 task.template = Shared(template)
                 managers.add([task])
-                let names = ["web.\(slot).\(task.id)", "waggle-net-\(task.id)"]
-                try await engine.wait { $0.find(names[0]) != nil }
-                return engine.with { state in
-                    names.compactMap { state.find($0)?.body.description }.joined()
-                }
+                let name = "web.\(slot).\(task.id)"
+                try await engine.wait { $0.find(name) != nil }
+                return engine.with { $0.find(name)?.body.description ?? "" }
             }
             let empty = Row(fields: [], outcome: "", text: "", sample: "", isOfNetwork: false)
             let plain = try await request(for: empty, slot: 1)

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("A container's specification")
 struct SpecificationTests {
-    @Test("every field reaches the container that it belongs to")
+    @Test("every field reaches the container")
     func everything() async throws {
         try await withAgent { _, engine, managers in
             var task = SwarmTask.web { Self.fill(&$0) }
@@ -33,23 +33,9 @@ struct SpecificationTests {
             try await managers.wait(task.id, .running)
 
             let body = try #require(engine.with { $0.find("web.1.task1")?.body })
-            let holder = try #require(engine.with { $0.find("waggle-net-task1") })
             for (key, value) in Self.wanted { #expect(body[key] == value, "\(key)") }
-            var host = try #require(body["HostConfig"])
-            #expect(host["NetworkMode"] == .string("container:\(holder.id)"))
-            host["NetworkMode"] = nil
+            let host = try #require(body["HostConfig"])
             for (key, value) in Self.wantedOfHost { #expect(host[key] == value, "\(key)") }
-            // The engine refuses these beside another container's network.
-            for key in ["Dns", "ExtraHosts", "DnsSearch"] { #expect(host[key] == nil) }
-            #expect(body["Hostname"] == nil)
-
-            #expect(holder.body["Hostname"] == "web-1")
-            let own = try #require(holder.body["HostConfig"])
-            #expect(own["NetworkMode"] == "none")
-            #expect(own["Dns"] == ["127.0.0.11"])
-            #expect(own["DnsSearch"] == ["example.org"])
-            #expect(own["ExtraHosts"] == ["db:10.1.1.1", "db2:10.1.1.1"])
-            #expect(own["Sysctls"] == ["net.core.somaxconn": "99"])
         }
     }
 
@@ -66,6 +52,7 @@ struct SpecificationTests {
         spec.hasTerminal = false
         spec.isReadOnly = true
         spec.stopSignal = "SIGINT"
+        spec.stopGracePeriod = .seconds(60)
         spec.hosts = ["10.1.1.1 db db2"]
         spec.sysctls = ["net.core.somaxconn": "99", "kernel.msgmax": "9"]
         spec.pidsMax = 7
@@ -92,12 +79,15 @@ struct SpecificationTests {
         ("Image", "box:1"), ("Entrypoint", ["/bin/sh"]), ("Cmd", ["-c", "true"]),
         ("Env", ["NODE=one", "TIER=front", "DOCKER_RESOURCE_GPU=a,b", "DOCKER_RESOURCE_SSD=3"]),
         ("WorkingDir", "/srv"), ("User", "1:2"),
-        ("StopSignal", "SIGINT"), ("Tty", false),
+        ("StopSignal", "SIGINT"), ("StopTimeout", 60), ("Tty", false), ("Hostname", "web-1"),
     ]
 
     private static let wantedOfHost: [(String, JSONValue)] = [
         ("Init", true), ("ReadonlyRootfs", true), ("GroupAdd", ["3"]), ("PidsLimit", 7),
-        ("Sysctls", ["kernel.msgmax": "9"]), ("CapAdd", ["CAP_NET_ADMIN"]),
+        ("NetworkMode", "none"), ("DnsSearch", ["example.org"]),
+        ("ExtraHosts", ["db:10.1.1.1", "db2:10.1.1.1"]),
+        ("Sysctls", ["kernel.msgmax": "9", "net.core.somaxconn": "99"]),
+        ("CapAdd", ["CAP_NET_ADMIN"]),
         ("CapDrop", ["CAP_CHOWN"]), ("OomScoreAdj", 5), ("NanoCpus", 500_000_000),
         ("Ulimits", [["Name": "nofile", "Soft": 10, "Hard": 20]]), ("Memory", 67_108_864),
         ("MemorySwap", 68_157_440), ("SecurityOpt", ["no-new-privileges=true"]),

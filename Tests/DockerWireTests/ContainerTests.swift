@@ -9,27 +9,13 @@ import Testing
 
 @Suite("Requests and records of containers")
 struct ContainerTests {
-    @Test("what belongs to the namespace goes to the pause container, and the rest stays")
-    func division() throws {
-        let host: JSONValue = [
-            "NetworkMode": "default", "Dns": ["192.0.2.53"], "Memory": 9,
-            "Sysctls": ["net.core.somaxconn": "9", "kernel.msgmax": "8"],
-        ]
-        let request = try #require(
-            StandaloneRequest([
-                "Hostname": "till", "HostConfig": host,
-                "NetworkingConfig": ["EndpointsConfig": ["default": [:], "shop": [:]]],
-            ])
-        )
-        #expect(request.networks.map(\.key) == ["bridge", "shop"])
-        let pause = request.pause(image: "i", program: "/p", exposed: ["80/tcp"], isPodman: false)
-        #expect(pause["Hostname"] == "till" && pause["ExposedPorts"] == ["80/tcp": [:]])
-        #expect(pause["HostConfig"]?["Sysctls"] == ["net.core.somaxconn": "9"])
-        #expect(ContainerNamespace(pause).settings["Dns"] == ["192.0.2.53"])
-        let own: JSONValue = [
-            "NetworkMode": "container:p", "Memory": 9, "Sysctls": ["kernel.msgmax": "8"],
-        ]
-        #expect(request.container(in: "p") == ["HostConfig": own])
+    @Test("the default network is the bridge, beside those of the swarm")
+    func networks() throws {
+        let request = StandaloneRequest([
+            "HostConfig": ["NetworkMode": "default"],
+            "NetworkingConfig": ["EndpointsConfig": ["default": [:], "shop": [:]]],
+        ])
+        #expect(request?.networks.map(\.key) == ["bridge", "shop"])
     }
 
     @Test(arguments: ["", "default", "bridge", "host", "none", "container:a"])
@@ -70,7 +56,7 @@ struct ContainerTests {
             #"{"network":"shop","address":"10.0.1.9","aliases":["store"],"servers":[],"#
             + #""ports":["8080:80/tcp"],"sysctls":[]}"#
         let namespace = ContainerNamespace([
-            "Id": "p", "Labels": [ContainerLabel.standalone: .string(label)],
+            "Id": "p", "Labels": [PauseContainer.standaloneLabel: .string(label)],
         ])
         let id = try #require(TaskID("t1"))
         let record = try #require(namespace.migrated("c", id: id))
@@ -96,6 +82,22 @@ struct ContainerTests {
         )
         #expect(StandaloneContainer.storedBytes(of: all) == bytes)
         #expect(StandaloneContainer.all(storedBytes: bytes.dropLast(9)) == nil)
+    }
+
+    @Test("containers.json with a container that has the gate is read whole")
+    func storedWithGate() throws {
+        let root = #filePath.split(separator: "/").dropLast(3).joined(separator: "/")
+        let bytes = Array(
+            try Data(contentsOf: URL(filePath: "/\(root)/fixtures/state/12/containers.json"))
+        )
+        let all = try #require(StandaloneContainer.all(storedBytes: bytes))
+        #expect(all.map(\.task.hasGate) == [true])
+        #expect(
+            all.first?.setup.interfaceSettings == [
+                KernelSetting("ipv4/conf/eth0/log_martians", "1")
+            ]
+        )
+        #expect(StandaloneContainer.storedBytes(of: all) == bytes)
     }
 
     @Test("a mount of the socket is replaced, and shown as the user wrote it")

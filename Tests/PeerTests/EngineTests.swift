@@ -66,8 +66,6 @@ struct EngineTests {
         )
 
         let name = first.displayName
-        let files = try await engine.docker("exec", name, "cat", "/etc/resolv.conf", "/etc/hosts")
-        #expect(files.contains("nameserver 127.0.0.11\n"))
         #expect(try await engine.docker("exec", name, "sh", "-c", "echo $SLOT") == "1")
         var log = try await agent.log(of: try #require(managers.task(first.id)), LogQuery())
         let frame = try await log.next()
@@ -78,8 +76,7 @@ struct EngineTests {
         #expect(managers.status(second.id)?.container?.exitCode == 0)
         for task in [second, failing, broken, absent] { managers.delete(task.id) }
         let isClean = await eventually {
-            // The task and its network container.
-            (try? await engine.docker("ps", "-aq").split(separator: "\n").count) == 2
+            (try? await engine.docker("ps", "-aq").split(separator: "\n").count) == 1
         }
         #expect(isClean)
     }

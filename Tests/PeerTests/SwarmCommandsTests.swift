@@ -78,7 +78,7 @@ struct SwarmCommandsTests {
             #expect(found.split(separator: "\n").count == 1)
         }
         let types = try await manager.done("system df --format {{.Type}}:{{.TotalCount}}")
-        #expect(types.contains("Images:2"), "\(types)")
+        #expect(types.contains("Images:1"), "\(types)")
         let info = try JSON(try await manager.done("info --format json"))
         #expect(info["Swarm"]["LocalNodeState"].text == "active")
         #expect(try await manager.done("version --format {{.Server.APIVersion}}") == "1.51")

@@ -50,7 +50,7 @@ struct SwarmContainersTests {
                     #expect(await node.fetches(name, from: own), "\(name) from \(own)")
                 }
                 #expect(try await node.done("exec \(own) cat /first") == "web")
-                #expect(!(try await node.done("ps -a --format {{.Names}}")).contains("waggle-net"))
+                #expect(try await node.done("ps -aq") == node.engine.docker("ps", "-aq"))
             }
             #expect(try await worker.done("exec store hostname") == "depot")
             let task = try await manager.anyContainer("web.")
@@ -68,7 +68,7 @@ struct SwarmContainersTests {
                         "ps",
                         "-aq",
                         "--filter",
-                        "label=waggle.plain-container"
+                        "name=store|till"
                     ))
                         == ""
                 }

@@ -60,7 +60,7 @@ struct SwarmNamesTests {
         // `--until 0s` would round down to a whole second, and miss the newest events.
         let now = Date.now.timeIntervalSince1970
         let events = try await worker.done("events --since 10m --until \(now)")
-        #expect(events.contains("name=shop") && !events.contains("waggle-net"), "\(events)")
+        #expect(events.contains("name=shop"), "\(events)")
     }
 
     /// Services without a task have names, and the alias of the asker's stack wins.

@@ -46,7 +46,13 @@ struct SwarmPodmanTests {
         #expect(await session.runs("web", 2, image: Self.image))
         let answer = try await session.inSpace(["curl", "-sS", "-m", "5", "http://127.0.0.1:8080/"])
         #expect(answer.text.count == 12, "\(answer)")
-        #expect(!(try await session.done("ps -a --format {{.Names}}")).contains("waggle-net"))
+        let commands = try await session.done("ps -a --no-trunc --format {{.Command}}").split(
+            separator: "\n"
+        )
+        #expect(
+            commands.count == 2 && commands.allSatisfy { $0.hasPrefix("\"sh -c mkdir") },
+            "\(commands)"
+        )
     }
 
     /// The first process of a task finds names, secrets and configs.

@@ -123,7 +123,7 @@ struct SwarmProxyTests {
         try await both.compare(BothSockets.compose, shows: "front\nback")
     }
 
-    @Test("a prune leaves the node able to run tasks, and a kept container able to start")
+    @Test("a prune removes containers on the swarm's networks, and a kept one can start")
     func prunes() async throws {
         try await SwarmSession.run { session in
             try await session.done("swarm init --advertise-addr 127.0.0.1")
@@ -134,20 +134,6 @@ struct SwarmProxyTests {
             #expect(pruned.hasPrefix("Deleted Containers:\n\(other)\n\n"), "\(pruned)")
             #expect(try await session.done("start -a kept") != "")
             try await session.done("rm kept")
-            // A running container keeps the tasks' image.
-            try await session.runServer("holder")
-            for command in [
-                "run --rm --network shop box:1 hostname",
-                "service create -d --no-resolve-image --name web box:1 sleep 99",
-            ] {
-                let isPruned = try await eventually {
-                    try await session.done("image prune -af")
-                    return try await session.done("images -q waggle/pause") == ""
-                }
-                #expect(isPruned)
-                try await session.done(command)
-            }
-            #expect(await session.runs("web", 1, image: "box:1"))
         }
     }
 

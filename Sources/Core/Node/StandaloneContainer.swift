@@ -3,8 +3,8 @@ package import SwarmCore
 
 /// A container outside of services that is on networks of the swarm, as its node stores it.
 ///
-/// One that is created on such a network joins the namespace of a pause container, so that it is
-/// connected before its program starts. One that is connected later keeps its own namespace.
+/// One that is created on such a network has the gate, so that it is connected before its program
+/// starts. One that is connected later gets its interfaces just after each start.
 package struct StandaloneContainer: Hashable, Sendable {
     /// One of its networks of the swarm.
     package struct Connection: Hashable, Sendable {
@@ -39,6 +39,8 @@ package struct StandaloneContainer: Hashable, Sendable {
         package var servers: [String] = []
         /// The names of the sysctls that the user has set.
         package var sysctls: [String] = []
+        /// The user's sysctls of single interfaces.
+        package var interfaceSettings: [KernelSetting] = []
         /// Its ports, such as `80/tcp`.
         package var exposed: [String] = []
         /// The container's ports by the node's; empty if the engine publishes them.
@@ -55,18 +57,21 @@ package struct StandaloneContainer: Hashable, Sendable {
     package var id: TaskID
     /// The id of the user's container.
     package var container: String
-    /// The id of its pause container; nil if it has its own namespace.
+    package var hasGate = false
+    /// The id of its `PauseContainer`, if it has one.
     package var pause: String?
     /// The `NetworkMode` that the user wrote.
     package var mode = ""
     package var connections: [Connection] = []
     package var setup = Setup()
 
-    package init(id: TaskID, container: String, pause: String?) {
+    package init(id: TaskID, container: String) {
         self.id = id
         self.container = container
-        self.pause = pause
     }
+
+    /// Whether it was created on networks of the swarm, and has no network without this node.
+    package var isManaged: Bool { hasGate || pause != nil }
 
     /// Takes the names and ids of its networks from the addresses that managers have granted.
     package mutating func nameNetworks(by assignment: Assignment) {
@@ -81,7 +86,7 @@ package struct StandaloneContainer: Hashable, Sendable {
     /// The container for `Work`.
     package var task: StandaloneTask {
         var task = StandaloneTask(id: id, container: container)
-        task.pause = pause
+        (task.hasGate, task.pause) = (hasGate, pause)
         task.requests = connections.map {
             AttachmentRequest(
                 task: $0.task,

@@ -91,6 +91,14 @@ package struct TaskPlan: Sendable {
 
     package var networks: [OverlayNetwork] { attachments.compactMap { OverlayNetwork($0.network) } }
 
+    /// The user's sysctls of single interfaces, which the engine cannot set before these exist.
+    package var interfaceSettings: [KernelSetting] {
+        standalone?.setup.interfaceSettings
+            ?? (spec.container?.sysctls.entries ?? []).compactMap {
+                KernelSetting(interfaceSysctl: $0.key, $0.value)
+            }
+    }
+
     /// The task's claim to its host ports once it is healthy; a later task of its service wins.
     package func portClaim(after others: [AttachedContainer]) -> PortClaim? {
         task.service.map { service in
@@ -126,7 +134,9 @@ package struct TaskPlan: Sendable {
                 setup.sysctls, isClosed ? [:] : setup.published
             )
         }
-        container.engineNetworks = engineNetworks
+        (container.engineNetworks, container.interfaceSettings) = (
+            engineNetworks, interfaceSettings
+        )
         // Unordered: the result is a dictionary.
         for port in ports where port.mode == .host && !hostPorts.isEmpty {
             container.hostPorts[port.onNode] = UInt16(clamping: port.target)

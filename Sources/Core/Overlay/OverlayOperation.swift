@@ -111,6 +111,18 @@ package struct KernelSetting: Hashable, Sendable {
         self.isOptional = isOptional
     }
 
+    /// Reads a sysctl such as `net.ipv4.conf.eth0.rp_filter`; nil for one of the whole namespace.
+    package init?(interfaceSysctl name: String, _ value: String) {
+        let parts = name.split { $0 == "." || $0 == "/" }
+        guard parts.count == 5, parts[0] == "net", ["conf", "neigh"].contains(parts[2]),
+            !["all", "default", "lo"].contains(parts[3])
+        else { return nil }
+        self.init(parts.dropFirst().joined(separator: "/"), value)
+    }
+
+    /// The interface that a setting from `init(interfaceSysctl:_:)` belongs to.
+    package var interface: String { String(name.split(separator: "/").dropFirst(2).first ?? "") }
+
     /// Settings of a container's namespace, written before its first leg is added.
     ///
     /// As in Docker, ports below 1024 and `ping` need no privileges, and the kernel adds no IPv6

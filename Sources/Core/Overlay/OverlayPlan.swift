@@ -312,6 +312,8 @@ package struct OverlayPlan: Sendable {
             actions += own.map {
                 .set(KernelSetting($0.name.replacing("IFNAME", with: leg.mark.interface), $0.value))
             }
+            actions += container.interfaceSettings.filter { $0.interface == leg.mark.interface }
+                .map { .set($0) }
             actions.append(.addAddress(leg.mark.address, interface: leg.mark.interface))
             actions.append(.raise(leg.mark.interface))
             actions += leg.routes.map { .addRoute($0.destination, by: $0.router) }

@@ -168,6 +168,8 @@ package struct AttachedContainer: Hashable, Sendable {
     package var hostPorts: [NodePort: UInt16] = [:]
     /// The names of sysctls that the container's user has set, which stay as they are.
     package var sysctls: [String] = []
+    /// The user's sysctls of single interfaces, which are set whenever one is created.
+    package var interfaceSettings: [KernelSetting] = []
     /// Whether nothing runs in the container any more.
     package var hasEnded = false
     /// Whether another program connects the container to its networks.

@@ -142,6 +142,10 @@ struct ControlState: ~Copyable {
     mutating func drop(_ changes: [Change], because reason: String) {
         if changes.isEmpty { return }
         for change in changes {
+            // Each task's resolver ends with its process, and the task's end is logged.
+            if case .removeSandbox(let name) = change, registry.sandboxes[name]?.owner != nil {
+                continue
+            }
             logger.info("removed", metadata: ["what": "\(change.subject)", "why": "\(reason)"])
         }
         saved.appendLater(changes)

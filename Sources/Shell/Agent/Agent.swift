@@ -36,6 +36,7 @@ package final class Agent: Sendable {
     private let node: AgentNode
     private let shared: Mutex<Shared>
     private let steps: AgentSteps
+    private let starts = ProgramStarts()
     private let post: @Sendable (Work.Input) -> Void
 
     /// `post`: passes an input to `Work`; called on any thread.
@@ -51,11 +52,7 @@ package final class Agent: Sendable {
         shared = Mutex(Shared(status: Status(socket: socketPath)))
         self.hooks = hooks
         steps = AgentSteps(node, hooks) { [pauses] input in
-            if case .listed(_, let containers) = input {
-                for pause in containers where pause.role == .network {
-                    pauses.note(pause.id, of: pause.task)
-                }
-            }
+            if case .listed(_, let containers) = input { pauses.note(containers) }
             post(input)
         }
     }
@@ -110,8 +107,9 @@ package final class Agent: Sendable {
 
     /// Returns or throws once the engine or its events are away.
     private func followEngine(connected: () -> Void) async throws {
-        let engine = try await EngineClient.connect(http, node)
-        try await engine.importPauseImage()
+        var connecting = try await EngineClient.connect(http, node)
+        connecting.starts = starts
+        let engine = connecting
         var events = try await EngineEvents(engine, node.id)
         try await hooks.connected(engine)
         shared.withLock { shared in
@@ -124,9 +122,12 @@ package final class Agent: Sendable {
         post(.connected)
         let describing = Task { await describe(by: engine) }
         defer { describing.cancel() }
-        while let event = try await events.next(noting: pauses) {
+        while let event = try await events.next() {
             let input = try await input(event, engine)
-            if case .seen(let container, nil) = input { steps.forget(container.id) }
+            if case .seen(let container, nil) = input {
+                steps.forget(container.id)
+                starts.forget(container.id)
+            }
             post(input)
         }
         lose("the container engine closed its event stream")
@@ -147,7 +148,7 @@ package final class Agent: Sendable {
     ) async throws(EngineFault) -> Work.Input {
         switch event {
         case .other(let id): .touched(container: id)
-        case .task(let container, .created): .appeared(container)
+        case .task(let container, .appeared): .appeared(container)
         case .task(let container, .exited(let code, let cause)):
             .seen(container, .exited(code: code, cause: cause))
         case .task(let container, .removed): .seen(container, nil)

@@ -13,6 +13,25 @@ package struct AgentHooks: Sendable {
         package init(_ description: String) { self.description = description }
     }
 
+    /// The task can never run on this node.
+    package struct Refusal: Error, CustomStringConvertible {
+        package let description: String
+
+        package init(description: String) { self.description = description }
+    }
+
+    /// What concerns no single task.
+    package struct Machine: Sendable {
+        /// The devices that tasks may have.
+        package var devices: @Sendable () -> [String] = { [] }
+        /// The ids of its processes; nil if they are not known.
+        package var processes: @Sendable () -> Set<Int32>? = { nil }
+        /// Gets the engine's list of the containers that are not this node's tasks, with each survey.
+        package var review: @Sendable ([JSONValue], EngineClient) async -> Void = { _, _ in }
+        /// Tells the operator of something that does not make a task fail.
+        package var warn: @Sendable (String) -> Void = { _ in }
+    }
+
     /// Whether the task uses the machine's own network, and not a namespace.
     package var isOnHost: @Sendable (SwarmTask) -> Bool
     /// Connects the namespace of a process to the task's networks and the gateway.
@@ -21,11 +40,19 @@ package struct AgentHooks: Sendable {
     package var wire: @Sendable (SwarmTask, _ pid: Int32) async throws -> [PortConfig]
     /// Opens the resolver in the namespace; the task has not started yet.
     package var serve: @Sendable (SwarmTask, _ pid: Int32) async throws -> Void
-    /// Writes the task's secrets, configs and the given files to where the engine finds them, and
-    /// returns their mounts.
-    package var place:
-        @Sendable (SwarmTask, AgentNode, [ContainerFile], OwnerMap) async throws -> [Mount]
-    /// Removes the task's secrets and configs after its container was removed.
+    /// Opens the gate, and returns whether the process was still waiting there.
+    ///
+    /// `isClosed`: whether it has to be.
+    package var release:
+        @Sendable (SwarmTask, _ pid: Int32, _ isClosed: Bool, EngineClient) async throws -> Bool = {
+            _,
+            _,
+            isClosed,
+            _ in isClosed
+        }
+    /// Writes the task's secrets and configs to where the engine finds them, and returns their mounts.
+    package var place: @Sendable (SwarmTask, AgentNode) async throws -> [Mount]
+    /// Removes the task's files after its container was removed.
     package var clear: @Sendable (TaskID) async throws -> Void
     /// Gives the task's names to its networks; the task runs and is healthy.
     package var announce: @Sendable (SwarmTask) async throws -> Void
@@ -35,14 +62,16 @@ package struct AgentHooks: Sendable {
     package var unwire: @Sendable (TaskID) async throws -> Void
     /// The task's networks that the engine provides.
     package var engineNetworks: @Sendable (SwarmTask) -> [Network] = { _ in [] }
-    /// The devices that tasks may have.
-    package var devices: @Sendable () -> [String] = { [] }
-    /// Tells the operator of something that does not make a task fail.
-    package var warn: @Sendable (String) -> Void = { _ in }
-    /// Changes the body that creates the task's container, for mounts of Docker's socket.
-    package var adjust: @Sendable (JSONValue, SwarmTask) -> JSONValue = { body, _ in body }
-    /// Gives the task's own names to its networks, just before its container starts.
-    package var introduce: @Sendable (SwarmTask) async throws -> Void = { _ in }
+    package var machine = Machine()
+    /// Changes the body that creates the task's container, for the gate and for Docker's socket.
+    package var adjust: @Sendable (JSONValue, SwarmTask, EngineClient) async throws -> JSONValue = {
+        body,
+        _,
+        _ in body
+    }
+    /// Completes the files of a container with a gate, just before its start.
+    package var prepare: @Sendable (SwarmTask, _ container: String) async throws -> Void = { _, _ in
+    }
     /// The engine has answered; `Work` learns of that afterwards.
     package var connected: @Sendable (EngineClient) async throws -> Void = { _ in }
     /// Passes on what has become of a standalone container.
@@ -52,10 +81,7 @@ package struct AgentHooks: Sendable {
         isOnHost: @escaping @Sendable (SwarmTask) -> Bool = { _ in false },
         wire: @escaping @Sendable (SwarmTask, _ pid: Int32) async throws -> [PortConfig],
         serve: @escaping @Sendable (SwarmTask, _ pid: Int32) async throws -> Void,
-        place:
-            @escaping @Sendable (SwarmTask, AgentNode, [ContainerFile], OwnerMap) async throws ->
-            [Mount] =
-            { _, _, _, _ in [] },
+        place: @escaping @Sendable (SwarmTask, AgentNode) async throws -> [Mount] = { _, _ in [] },
         clear: @escaping @Sendable (TaskID) async throws -> Void = { _ in },
         announce: @escaping @Sendable (SwarmTask) async throws -> Void,
         drain: @escaping @Sendable (TaskID) async throws -> Void,

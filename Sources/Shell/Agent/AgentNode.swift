@@ -20,12 +20,12 @@ package struct AgentNode: Hashable, Sendable {
         return TemplateContext(task, on: id, hostname: hostname, platform: platform)
     }
 
-    /// The hostname of a task's container on this node.
+    /// The hostname of a task's container on this node; by default the start of its id.
     package func hostname(of task: SwarmTask) -> String {
         var spec = ContainerSpec()
         spec.hostname = task.template.value.spec.container?.hostname ?? ""
         // A task with a mistake there is rejected.
         let name = spec.hostname == "" ? "" : (try? context(of: task).expand(spec))?.hostname ?? ""
-        return name == "" ? task.defaultHostname : name
+        return name == "" ? String((task.status.container?.id ?? "").prefix(12)) : name
     }
 }

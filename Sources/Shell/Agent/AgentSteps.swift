@@ -1,3 +1,4 @@
+import JSONWire
 import SwarmCore
 import Synchronization
 
@@ -87,7 +88,16 @@ final class AgentSteps: Sendable {
 
     private func survey(_ engine: EngineClient) async {
         // `Work` asks again, and the end of the events tells when the engine is away.
-        if let survey = try? await engine.survey(of: node.id) { post(.surveyed(survey)) }
+        guard let list = try? await engine.allContainers(),
+            var survey = try? EngineClient.survey(list, of: node.id)
+        else { return }
+        survey.processes = hooks.machine.processes()
+        post(.surveyed(survey))
+        let own = Set(survey.own.map(\.id))
+        await hooks.machine.review(
+            list.filter { !own.contains($0["Id"]?.stringValue ?? "") },
+            engine
+        )
     }
 
     private func list(_ number: UInt64, _ engine: EngineClient) async {

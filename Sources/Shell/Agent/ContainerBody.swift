@@ -1,18 +1,9 @@
 import JSONWire
 import SwarmCore
 
-/// The bodies of `containers/create` for a task's two containers.
-///
-/// The network container has everything that belongs to the namespace: host name, DNS, hosts and
-/// the `net.` sysctls. The engine refuses these for a container that joins another one's network.
+/// The body of `containers/create` for a task, before the node adds the gate.
 struct ContainerBody {
-    /// Why a task cannot run on this node.
-    struct Refusal: Error, CustomStringConvertible {
-        let description: String
-    }
-
-    /// Where each network namespace has its resolver.
-    static let resolver = "127.0.0.11"
+    typealias Refusal = AgentHooks.Refusal
 
     let task: SwarmTask
     /// With its templates expanded.
@@ -33,43 +24,10 @@ struct ContainerBody {
         self.node = node
     }
 
-    // MARK: The network container
-
-    /// `isOnHost`: the container has the machine's network, name and resolvers.
+    /// The whole body.
     ///
-    /// The node adds the task's own addresses to its `/etc/hosts`, and `ndots` to its resolv.conf.
-    func networkContainer(onHost isOnHost: Bool = false) -> JSONValue {
-        let hostname = spec.hostname.isEmpty && !isOnHost ? task.defaultHostname : spec.hostname
-        let dns = spec.dns ?? DNSConfig()
-        var host: JSONValue = [
-            "NetworkMode": isOnHost ? "host" : "none",
-            "RestartPolicy": ["Name": "no"],
-            "Dns": .strings(isOnHost ? dns.nameservers : [Self.resolver]),
-            "DnsSearch": .strings(dns.search),
-            "DnsOptions": .strings(dns.options),
-            "ExtraHosts": .strings(spec.extraHosts),
-            "LogConfig": ["Type": "none"],
-        ]
-        host["Sysctls"] = sysctls { $0.hasPrefix("net.") }
-        return [
-            // On the host's network it holds nothing that a stopping task needs.
-            "StopSignal": isOnHost ? "SIGKILL" : "SIGTERM",
-            "Image": .string(PauseImage.name),
-            "Entrypoint": [.string(PauseImage.path)],
-            "Hostname": .string(hostname),
-            "Labels": [
-                ContainerLabel.node: .string("\(node.id)"),
-                ContainerLabel.task: .string("\(task.id)"),
-                ContainerLabel.network: "",
-            ],
-            "HostConfig": host,
-        ]
-    }
-
-    // MARK: The task's container
-
-    /// `files`: mounts beside those of the specification.
-    func taskContainer(in network: String, _ files: [Mount]) throws(Refusal) -> JSONValue {
+    /// `mode`: its `NetworkMode`. `files`: mounts beside those of the specification.
+    func container(mode: String, _ files: [Mount]) throws(Refusal) -> JSONValue {
         let environment = spec.environment + Self.environment(of: task.genericResources)
         var body: JSONValue = [
             "Image": .string(spec.image),
@@ -80,21 +38,25 @@ struct ContainerBody {
         ]
         if !spec.command.isEmpty { body["Entrypoint"] = .strings(spec.command) }
         if !spec.arguments.isEmpty { body["Cmd"] = .strings(spec.arguments) }
+        if !spec.hostname.isEmpty { body["Hostname"] = .string(spec.hostname) }
         if !spec.user.isEmpty { body["User"] = .string(spec.user) }
         if !spec.directory.isEmpty { body["WorkingDir"] = .string(spec.directory) }
         if !spec.stopSignal.isEmpty { body["StopSignal"] = .string(spec.stopSignal) }
+        // For `docker stop`, and for an engine that shuts down.
+        if let grace = spec.stopGracePeriod {
+            body["StopTimeout"] = .integer(min(max(grace.components.seconds, 0), 1 << 30))
+        }
         if let check = spec.healthCheck { body["Healthcheck"] = Self.health(check) }
-        body["HostConfig"] = try host(network, files)
+        body["HostConfig"] = try host(mode, files)
         return body
     }
 
     /// The same with files that SELinux lets the container read.
     ///
     /// Only `Binds` can ask for that, and a path with a colon cannot be written there.
-    func taskContainer(in network: String, relabelling files: [Mount]) throws(Refusal) -> JSONValue
-    {
+    func container(mode: String, relabelling files: [Mount]) throws(Refusal) -> JSONValue {
         func hasColon(_ file: Mount) -> Bool { file.target.contains(":") }
-        var body = try taskContainer(in: network, files.filter(hasColon))
+        var body = try container(mode: mode, files.filter(hasColon))
         body["HostConfig"]?["Binds"] = .strings(
             files.filter { !hasColon($0) }.map { "\($0.source):\($0.target):ro,z" }
         )
@@ -141,9 +103,9 @@ struct ContainerBody {
         return body
     }
 
-    private func host(_ network: String, _ files: [Mount]) throws(Refusal) -> JSONValue {
+    private func host(_ mode: String, _ files: [Mount]) throws(Refusal) -> JSONValue {
         var host: JSONValue = [
-            "NetworkMode": .string("container:\(network)"),
+            "NetworkMode": .string(mode),
             "RestartPolicy": ["Name": "no"],
             "ReadonlyRootfs": .bool(spec.isReadOnly),
             "CapAdd": .strings(spec.capabilitiesAdded),
@@ -178,7 +140,12 @@ struct ContainerBody {
                 "Type": .string(driver.name), "Config": Self.object(driver.options),
             ]
         }
-        host["Sysctls"] = sysctls { !$0.hasPrefix("net.") }
+        if !spec.sysctls.entries.isEmpty { host["Sysctls"] = Self.object(spec.sysctls) }
+        let lists = [
+            ("Dns", spec.dns?.nameservers), ("DnsSearch", spec.dns?.search),
+            ("DnsOptions", spec.dns?.options), ("ExtraHosts", spec.extraHosts),
+        ]
+        for case (let key, let list?) in lists where !list.isEmpty { host[key] = .strings(list) }
         addResources(to: &host)
         var mounts: [JSONValue] = []
         for mount in spec.mounts + files { mounts.append(try body(of: mount)) }
@@ -222,13 +189,6 @@ struct ContainerBody {
         if privileges.appArmor?.mode == 1 { options.append("apparmor=unconfined") }
         if privileges.forbidsNewPrivileges { options.append("no-new-privileges=true") }
         return options
-    }
-
-    private func sysctls(_ isWanted: (String) -> Bool) -> JSONValue {
-        .object(
-            spec.sysctls.entries.filter { isWanted($0.key) }
-                .map { JSONMember($0.key, .string($0.value)) }
-        )
     }
 
     // MARK: Mounts

@@ -18,9 +18,11 @@ extension EngineClient {
             let info = try await engine.get("/info")
             let swarm = info["Swarm"]?["LocalNodeState"]?.stringValue ?? ""
             if swarm != "inactive", !swarm.isEmpty { throw EngineProblem.inSwarm(state: swarm) }
-            let options = info["SecurityOptions"]?.arrayValue ?? []
-            engine.hasSELinux = options.contains("name=selinux")
-            engine.remapsUsers = options.contains("name=userns")
+            engine.settings = EngineSettings(info: info, version: answer)
+            engine.settings.readProcess(
+                named: engine.isPodman ? "podman" : "dockerd",
+                at: http.socketPath
+            )
             engine.description = try await engine.description(info, node)
             return engine
         } catch let problem as EngineProblem {

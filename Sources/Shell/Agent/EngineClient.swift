@@ -18,7 +18,8 @@ package enum EngineFault: Error, Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    var status: Int? { if case .refused(let status, _) = self { status } else { nil } }
+    /// The status of a refusal.
+    package var status: Int? { if case .refused(let status, _) = self { status } else { nil } }
 }
 
 /// Requests of the Docker Engine API, at the engine's newest version that this client knows.
@@ -35,9 +36,10 @@ package struct EngineClient: Sendable {
     package internal(set) var description = NodeDescription()
     /// Whether `Podman` tells what this engine does differently.
     package internal(set) var isPodman = false
-    /// Whether the engine runs with `--selinux-enabled`, and with `--userns-remap`.
-    var hasSELinux = false
-    var remapsUsers = false
+    /// What else decides how a container is created.
+    package internal(set) var settings = EngineSettings()
+    var starts = ProgramStarts()
+    let networkTurns = NetworkTurns()
 
     package func get(_ path: String) async throws(EngineFault) -> JSONValue {
         try await send("GET", path: prefix + path)

@@ -1,5 +1,5 @@
 import HTTPClient
-import JSONWire
+package import JSONWire
 import SwarmCore
 
 /// Containers and images in the terms of a node's tasks.
@@ -7,14 +7,14 @@ extension EngineClient {
     /// The container with this name or id; nil if there is none.
     func inspect(_ name: String) async throws(EngineFault) -> ContainerSight? {
         do {
-            return try Self.sight(try await get("/containers/\(Self.escape(name))/json"))
+            return try sight(try await get("/containers/\(Self.escape(name))/json"))
         } catch {
             if error.status == 404 { return nil }
             throw error
         }
     }
 
-    static func sight(_ container: JSONValue) throws(EngineFault) -> ContainerSight {
+    func sight(_ container: JSONValue) throws(EngineFault) -> ContainerSight {
         guard let id = container["Id"]?.stringValue, let state = container["State"],
             let status = state["Status"]?.stringValue
         else { throw .unreadable("a container without Id or State") }
@@ -22,7 +22,8 @@ extension EngineClient {
         case "created", "initialized": return ContainerSight(id: id, state: .created)
         case "running", "paused", "restarting", "stopping":
             let pid = state["Pid"]?.intValue.flatMap { Int32(exactly: $0) } ?? 0
-            let health = Self.health(state["Health"]?["Status"]?.stringValue)
+            let shown = Self.health(state["Health"]?["Status"]?.stringValue)
+            let health = starts.health(of: container, shown: shown)
             return ContainerSight(id: id, state: .running(pid: pid, health))
         default:
             let code = state["ExitCode"]?.intValue.flatMap { Int32(exactly: $0) } ?? -1
@@ -32,13 +33,8 @@ extension EngineClient {
                 id: id,
                 state: .exited(code: code, cause: isOutOfMemory ? "out of memory" : cause)
             )
-            // After its own restart, the engine starts such a container, but no pause container.
-            let policy = container["HostConfig"]?["RestartPolicy"]?["Name"]
-            sight.isDue =
-                (policy == "always" || policy == "unless-stopped")
-                && ["non running container", "non-running container"].contains(
-                    where: cause.contains
-                )
+            let policy = container["HostConfig"]?["RestartPolicy"]?["Name"]?.stringValue
+            sight.isDue = Self.lacksPause(policy: policy, error: cause)
             return sight
         }
     }
@@ -55,16 +51,23 @@ extension EngineClient {
     /// All containers with this node's label, also those that have ended.
     func containers(of node: NodeID) async throws(EngineFault) -> [Work.ListedContainer] {
         let filters: JSONValue = ["label": [.string("\(ContainerLabel.node)=\(node)")]]
-        return try await survey(of: node, "&filters=" + Self.escape(filters.description)).own
+        let list = try await allContainers("&filters=" + Self.escape(filters.description))
+        return try Self.survey(list, of: node, isFiltered: true).own
     }
 
-    /// The containers that the query's filter admits; without one, also the standalone containers.
-    func survey(
-        of node: NodeID,
-        _ filter: String = ""
-    ) async throws(EngineFault) -> ContainerSurvey {
+    /// The engine's list of the containers that the query's filter admits.
+    func allContainers(_ filter: String = "") async throws(EngineFault) -> [JSONValue] {
         let answer = try await get("/containers/json?all=1" + filter)
         guard let list = answer.arrayValue else { throw .unreadable("the list of containers") }
+        return list
+    }
+
+    /// `isFiltered`: whether the list has only containers with this node's label.
+    static func survey(
+        _ list: [JSONValue],
+        of node: NodeID,
+        isFiltered: Bool = false
+    ) throws(EngineFault) -> ContainerSurvey {
         let label = JSONValue.string("\(node)")
         var survey = ContainerSurvey()
         for container in list {
@@ -74,7 +77,7 @@ extension EngineClient {
             }
             survey.conditions[id] = Self.condition(container)
             guard let labels = container["Labels"] else {
-                if filter.isEmpty { continue }
+                if !isFiltered { continue }
                 throw .unreadable("a listed container without Labels")
             }
             let names = container["Names"]?.arrayValue?.compactMap(\.stringValue) ?? []
@@ -101,7 +104,7 @@ extension EngineClient {
         guard let task = labels[ContainerLabel.task]?.stringValue.flatMap({ TaskID($0) }) else {
             return nil
         }
-        let role: Work.Role = labels[ContainerLabel.network] == nil ? .task : .network
+        let role: Work.Role = labels[PauseContainer.label] == nil ? .task : .pause
         return Work.ListedContainer(task: task, role: role, id: id)
     }
 
@@ -121,7 +124,7 @@ extension EngineClient {
             let labels = container["Config"]?["Labels"] ?? .null
             let id = container["Id"]?.stringValue ?? ""
             guard Self.listed(id, labels)?.task == task else { throw error }
-            return try Self.sight(container)
+            return try sight(container)
         }
     }
 
@@ -165,10 +168,9 @@ extension EngineClient {
         }
     }
 
-    /// The ports that an image exposes, such as `80/tcp`; none if it is missing.
-    package func exposedPorts(of image: String) async -> [String] {
-        let config = try? await get("/images/\(Self.escapePath(image))/json")["Config"]
-        return config?["ExposedPorts"]?.objectValue?.map(\.key) ?? []
+    /// An image's `Config`, with its command and ports.
+    package func configuration(of image: String) async throws(EngineFault) -> JSONValue {
+        try await get("/images/\(Self.escapePath(image))/json")["Config"] ?? [:]
     }
 
     /// Pulls an image and waits for its last layer.
@@ -186,32 +188,6 @@ extension EngineClient {
             "/images/create" + query,
             headers: auth.map { [HTTPHeader("X-Registry-Auth", $0)] } ?? [],
             timeoutMilliseconds: answerMilliseconds
-        )
-        try await Self.finish(call)
-    }
-
-    /// Creates a network container, again with its image if that was pruned.
-    package func withPauseImage<Value>(
-        _ create: () async throws(EngineFault) -> Value
-    ) async throws(EngineFault) -> Value {
-        do {
-            return try await create()
-        } catch {
-            guard error.status == 404 else { throw error }
-        }
-        try await importPauseImage()
-        return try await create()
-    }
-
-    /// Imports the image of network containers, unless it is there.
-    func importPauseImage() async throws(EngineFault) {
-        if try await hasImage(PauseImage.name) { return }
-        let query = "?fromSrc=-&repo=\(Self.escape(PauseImage.name))"
-        let (_, call) = try await open(
-            "POST",
-            "/images/create" + query,
-            headers: [HTTPHeader("Content-Type", "application/x-tar")],
-            body: PauseImage.archive
         )
         try await Self.finish(call)
     }
@@ -250,6 +226,6 @@ extension Work.ListedContainer {
     ///
     /// Labels alone prove nothing: `docker commit` copies them to an image and its containers.
     func isNamed(_ name: String) -> Bool {
-        name.hasSuffix(role == .network ? Work.networkContainerName(of: task) : ".\(task)")
+        name.hasSuffix(role == .pause ? PauseContainer.name(of: task) : ".\(task)")
     }
 }

@@ -26,7 +26,8 @@ struct EngineEvents {
     /// An event that matters to this node.
     enum Event {
         enum Change {
-            case created
+            /// It was created or started.
+            case appeared
             case exited(code: Int32, cause: String)
             case removed
             /// The container has to be inspected.
@@ -39,18 +40,11 @@ struct EngineEvents {
     }
 
     /// Nil once the engine ends its events.
-    ///
-    /// `pauses`: learns of each new pause container.
-    mutating func next(noting pauses: PauseContainers) async throws(EngineFault) -> Event? {
+    mutating func next() async throws(EngineFault) -> Event? {
         while let line = try await lines.next() {
             guard let action = line["Action"]?.stringValue, let actor = line["Actor"],
                 let id = actor["ID"]?.stringValue, let attributes = actor["Attributes"]
             else { continue }
-            if action == "create", attributes[ContainerLabel.network] != nil,
-                let task = Work.task(ofNetworkContainer: attributes["name"]?.stringValue ?? "")
-            {
-                pauses.note(id, of: task)
-            }
             guard attributes[ContainerLabel.node] == node,
                 let container = EngineClient.listed(id, attributes)
             else {
@@ -58,8 +52,9 @@ struct EngineEvents {
                 continue
             }
             switch action {
-            case "create" where container.isNamed(attributes["name"]?.stringValue ?? ""):
-                return .task(container, .created)
+            case "create", "start":
+                let name = attributes["name"]?.stringValue ?? ""
+                return container.isNamed(name) ? .task(container, .appeared) : .other(id)
             case "oom": outOfMemory.insert(id)
             case "die":
                 let code = attributes["exitCode"]?.stringValue.flatMap { Int32($0) } ?? -1

@@ -5,8 +5,22 @@ import SwarmCore
 ///
 /// As with dockerd, a node has one only while it has a task on it.
 extension EngineClient {
+    /// Runs `body` while the networks are there; they stay for a container that it has created.
+    func with<Value: Sendable>(
+        _ networks: [Network],
+        _ body: @escaping @Sendable () async throws -> Value
+    ) async throws -> Value {
+        if networks.isEmpty { return try await body() }
+        // Otherwise two tasks would both create a network, or one would remove it under the other.
+        return try await networkTurns.take {
+            await networkTurns.note(hasNetworks: true)
+            for network in networks { try await provide(network) }
+            return try await body()
+        }
+    }
+
     /// Creates the network, unless it is there.
-    func provide(_ network: Network) async throws {
+    private func provide(_ network: Network) async throws {
         if network.spec.isPredefined { return }
         let path = "/networks/\(Self.escape(network.name))"
         var known: JSONValue?
@@ -53,7 +67,7 @@ extension EngineClient {
         return body
     }
 
-    /// Connects a pause container that has not started; the engine's resolver knows the aliases.
+    /// Connects a container that has not started; the engine's resolver knows the aliases.
     func connect(
         _ container: String,
         of task: SwarmTask,
@@ -71,18 +85,42 @@ extension EngineClient {
 
     /// Removes those of these networks that no container uses; the engine refuses it for the others.
     func removeUnusedNetworks() async {
-        let filters: JSONValue = ["label": [.string(ContainerLabel.swarmNetwork)]]
-        let networks = try? await get("/networks?filters=" + Self.escape(filters.description))
-        for network in networks?.arrayValue ?? [] {
-            if let id = network["Id"]?.stringValue { try? await delete("/networks/\(id)") }
+        guard !isPodman, await networkTurns.mayHaveNetworks else { return }
+        // The end of the next task tries again.
+        try? await networkTurns.take {
+            let networks = try await list(
+                "/networks?",
+                ["label": [.string(ContainerLabel.swarmNetwork)]]
+            )
+            await networkTurns.note(hasNetworks: !networks.isEmpty)
+            for network in networks {
+                guard let id = network["Id"]?.stringValue, let name = network["Name"] else {
+                    continue
+                }
+                // The engine would remove it under a task that is ready.
+                let ready = try await list(
+                    "/containers/json?all=1&",
+                    ["network": [name], "status": ["created"]]
+                )
+                if ready.isEmpty { try? await delete("/networks/\(id)") }
+            }
         }
+    }
+
+    private func list(_ path: String, _ filters: JSONValue) async throws(EngineFault) -> [JSONValue]
+    {
+        try await get(path + "filters=" + Self.escape(filters.description)).arrayValue ?? []
     }
 
     /// The host ports of a task with the numbers that the engine has published for it.
     func publishedPorts(of task: SwarmTask) async throws(EngineFault) -> [PortConfig] {
-        let pause = try await get("/containers/\(Work.networkContainerName(of: task.id))/json")
+        let name = task.status.container?.id ?? task.displayName
+        var container = try await get("/containers/\(Self.escape(name))/json")
+        if container["HostConfig"]?["NetworkMode"]?.stringValue?.hasPrefix("container:") == true {
+            container = try await get("/containers/\(PauseContainer.name(of: task.id))/json")
+        }
         return task.template.value.endpoint.ports.filter { $0.mode == .host }.compactMap { port in
-            let bindings = pause["NetworkSettings"]?["Ports"]?[port.engineKey]?.arrayValue ?? []
+            let bindings = container["NetworkSettings"]?["Ports"]?[port.engineKey]?.arrayValue ?? []
             let numbers = bindings.compactMap { $0["HostPort"]?.stringValue.flatMap { UInt32($0) } }
             var port = port
             if port.published == 0 { port.published = numbers.first ?? 0 }
@@ -92,13 +130,10 @@ extension EngineClient {
 }
 
 extension ContainerBody {
-    /// The pause container on networks of the engine, which then publishes its host ports too.
-    func networkContainer(on networks: [Network]) -> JSONValue {
-        var body = networkContainer()
-        guard let first = networks.first else { return body }
+    /// The body on a network of the engine, which then publishes the task's host ports too.
+    func placing(_ body: JSONValue, on first: Network) -> JSONValue {
+        var body = body
         body["HostConfig"]?["NetworkMode"] = .string(first.name)
-        // The engine's resolver would forward to itself; the node rewrites resolv.conf instead.
-        body["HostConfig"]?["Dns"] = .strings(spec.dns?.nameservers ?? [])
         body["NetworkingConfig"] = ["EndpointsConfig": [first.name: task.endpoint(on: first)]]
         var (exposed, bindings): (JSONValue, JSONValue) = ([:], [:])
         for port in task.template.value.endpoint.ports where port.mode == .host {
@@ -128,5 +163,25 @@ extension SwarmTask {
         let names = [displayName, template.value.serviceAnnotations.name] + (config?.aliases ?? [])
         endpoint["Aliases"] = .strings(names)
         return endpoint
+    }
+}
+
+/// Lets changes of the engine's networks run one after another.
+actor NetworkTurns {
+    /// False once the engine is known to have no network of the swarm.
+    private(set) var mayHaveNetworks = true
+    private var last: Task<Void, Never>?
+
+    func note(hasNetworks: Bool) { mayHaveNetworks = hasNetworks }
+
+    func take<Value: Sendable>(
+        _ work: @escaping @Sendable () async throws -> Value
+    ) async throws -> Value {
+        let task = Task { [last] in
+            await last?.value
+            return try await work()
+        }
+        last = Task { _ = await task.result }
+        return try await task.value
     }
 }

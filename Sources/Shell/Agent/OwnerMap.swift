@@ -1,13 +1,10 @@
-import LinuxSystem
+package import LinuxSystem
 
 /// The ids that a container's users and groups have on the node; others with `userns-remap`.
 package struct OwnerMap: Sendable {
     /// The lines of `uid_map` and `gid_map`: the first id inside, the first outside, and a count.
     private var users: [[UInt32]] = []
     private var groups: [[UInt32]] = []
-
-    /// Every id stands for itself.
-    package init() {}
 
     /// Reads the texts of `uid_map` and `gid_map` (user_namespaces(7)).
     package init(users: String, groups: String) {
@@ -20,19 +17,19 @@ package struct OwnerMap: Sendable {
     }
 
     /// The map of a process in the container's user namespace.
-    init(of pid: Int32) throws(SystemError) {
+    package init(of pid: Int32) throws(SystemError) {
         self.init(
             users: try TextFile.read(path: "/proc/\(pid)/uid_map", bytesMax: 1 << 16),
             groups: try TextFile.read(path: "/proc/\(pid)/gid_map", bytesMax: 1 << 16)
         )
     }
 
-    /// The file with the owners that it needs on the node.
-    package func onNode(_ file: ContainerFile) -> ContainerFile {
-        var file = file
-        file.user = Self.outside(file.user, users)
-        file.group = Self.outside(file.group, groups)
-        return file
+    /// Whether any id is another one on the node.
+    package var isRemapped: Bool { (users + groups).contains { $0[0] != $0[1] } }
+
+    /// The owners that a file needs on the node, so that it has these in the container.
+    package func onNode(user: UInt32, group: UInt32) -> (user: UInt32, group: UInt32) {
+        (Self.outside(user, users), Self.outside(group, groups))
     }
 
     private static func outside(_ id: UInt32, _ ranges: [[UInt32]]) -> UInt32 {

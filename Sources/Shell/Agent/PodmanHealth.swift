@@ -19,11 +19,11 @@ struct PodmanHealth {
         guard engine.isPodman, Self.isNeeded else { return }
         let container: ContainerSight?
         switch end {
-        case .container(let sight), .saw(_, let sight): container = sight
+        case .container(let sight), .saw(let sight, _): container = sight
         default: return
         }
         guard let container, case .running(_, let health) = container.state, health != .unchecked,
-            rounds[container.id] == nil
+            rounds[container.id] == nil, !engine.starts.isHeld(container.id)
         else { return }
         rounds[container.id] = Task { await Self.check(container.id, engine) }
     }

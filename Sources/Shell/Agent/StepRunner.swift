@@ -7,8 +7,6 @@ struct StepRunner: Sendable {
     /// Time for a registry to begin its answer; dockerd gives up before.
     private static let registryMilliseconds: Int64 = 120_000
 
-    private static let networkTurns = Turns()
-
     let engine: EngineClient
     let node: AgentNode
     let hooks: AgentHooks
@@ -27,29 +25,33 @@ struct StepRunner: Sendable {
         _ task: SwarmTask?
     ) async throws -> Work.StepEnd {
         switch step {
-        case .look(let network, let container):
-            let network = try await engine.inspect(network)
-            guard let container else { return .saw(network: network, container: nil) }
-            return .saw(network: network, container: try await engine.inspect(container))
+        case .look(let container, let pause):
+            return .saw(container: try await inspect(container), pause: try await inspect(pause))
         case .stop(let container, let grace):
             return .container(try await engine.stop(container, graceSeconds: grace))
-        case .removeNetworkContainer(let container):
-            try await engine.removeNetworkContainer(container)
-            // The networks of a removed service may be unknown by now.
-            if !engine.isPodman {
-                try await Self.networkTurns.take { await engine.removeUnusedNetworks() }
-            }
+        case .removePause(let container):
+            try await engine.removePause(container)
+            await engine.removeUnusedNetworks()
         case .removeContainer(let container):
-            try await engine.removeContainers(container, of: id)
+            try await engine.remove(container)
+            try await engine.removeKeptPause(of: id)
             try await hooks.clear(id)
+            await engine.removeUnusedNetworks()
         case .removeFiles: try await hooks.clear(id)
         case .drain: try await hooks.drain(id)
-        case .unwire: try await hooks.unwire(id)
-        case .pull, .createNetworkContainer, .wire, .serve, .create, .start, .announce:
+        case .unwire:
+            try await hooks.unwire(id)
+            await engine.removeUnusedNetworks()
+        case .pull, .create, .start, .wire, .serve, .release, .announce:
             guard let task else { throw ContainerBody.Refusal(description: "the task was deleted") }
             return try await advance(step, task)
         }
         return .done
+    }
+
+    private func inspect(_ container: String?) async throws(EngineFault) -> ContainerSight? {
+        guard let container else { return nil }
+        return try await engine.inspect(container)
     }
 
     /// The steps on the way to a running task.
@@ -58,79 +60,64 @@ struct StepRunner: Sendable {
         case .pull:
             guard let spec = task.template.value.spec.container else { break }
             try await pull(spec)
-        case .createNetworkContainer:
-            return .container(try await createPauseContainer(of: task))
+        case .create: return .container(try await create(task))
+        case .start(let container): return try await start(container, of: task)
         case .wire(let pid):
             let ports = try await hooks.wire(task, pid)
             if !ports.isEmpty || hooks.engineNetworks(task).isEmpty { return .wired(ports) }
             return .wired(try await engine.publishedPorts(of: task))
         case .serve(let pid): try await hooks.serve(task, pid)
-        case .create(let network):
-            let body = try await taskContainer(task, in: network)
-            return .container(
-                try await engine.create(task.displayName, hooks.adjust(body, task), for: task.id)
-            )
-        case .start(let container):
-            if !task.isAttachment { try await hooks.introduce(task) }
-            return .container(try await engine.start(container))
+        case .release(let container, let pid, let isClosed):
+            let hasOpened = try await hooks.release(task, pid, isClosed, engine)
+            // A container that an earlier daemon has started may have a health check too.
+            guard engine.starts.isHeld(container) || hasOpened && !isClosed && !task.isAttachment
+            else { break }
+            engine.starts.release(container)
+            return .container(try await engine.inspect(container))
         case .announce: try await hooks.announce(task)
         default: preconditionFailure("\(step) does not lead to a running task")
         }
         return .done
     }
 
-    private func createPauseContainer(of task: SwarmTask) async throws -> ContainerSight? {
-        let (own, networks) = (try ContainerBody(task, on: node), hooks.engineNetworks(task))
-        let body =
-            networks.isEmpty
-            ? own.networkContainer(onHost: hooks.isOnHost(task))
-            : own.networkContainer(on: networks)
-        @Sendable func create() async throws -> ContainerSight? {
-            for network in networks { try await engine.provide(network) }
-            let name = Work.networkContainerName(of: task.id)
-            let container = try await engine.withPauseImage { () throws(EngineFault) in
-                try await engine.create(name, body, for: task.id)
-            }
-            guard case .created = container.state else { return container }
-            for network in networks.dropFirst() {
-                try await engine.connect(container.id, of: task, to: network)
-            }
-            return try await engine.start(container.id)
-        }
-        // Otherwise two tasks would both create a network, or one would remove it under the other.
-        return networks.isEmpty ? try await create() : try await Self.networkTurns.take(create)
-    }
-
-    private func taskContainer(_ task: SwarmTask, in network: String) async throws -> JSONValue {
-        let body = try ContainerBody(task, on: node)
+    private func create(_ task: SwarmTask) async throws -> ContainerSight {
+        let own = try ContainerBody(task, on: node)
         // The node decides about its devices, whatever managers think.
-        if let device = body.spec.devices.first(where: { !hooks.devices().contains($0.source) }) {
+        if let device = own.spec.devices.first(where: {
+            !hooks.machine.devices().contains($0.source)
+        }) {
             let reason = "this node has no \(device.source), or engine.devices does not allow it"
             throw ContainerBody.Refusal(description: reason)
         }
-        guard engine.isPodman else {
-            let files = try await place(task, [], in: network)
-            guard engine.hasSELinux else { return try body.taskContainer(in: network, files) }
-            return try body.taskContainer(in: network, relabelling: files)
+        let (files, networks) = (try await hooks.place(task, node), hooks.engineNetworks(task))
+        let mode = hooks.isOnHost(task) ? "host" : "none"
+        var body =
+            engine.isPodman || engine.settings.hasSELinux
+            ? try own.container(mode: mode, relabelling: files)
+            : try own.container(mode: mode, files)
+        if let first = networks.first { body = own.placing(body, on: first) }
+        let whole = try await hooks.adjust(engine.isPodman ? Podman.body(body) : body, task, engine)
+        return try await engine.with(networks) {
+            try await engine.create(task.displayName, whole, for: task.id)
         }
-        let host = body.networkContainer(onHost: hooks.isOnHost(task))["HostConfig"] ?? .null
-        let own = body.spec.mounts.map(\.target) + body.spec.configs.compactMap(\.file?.name)
-        let names = Podman.files(like: host).filter { !own.contains($0.path) }
-        let files = try await place(task, names, in: network)
-        return Podman.body(try body.taskContainer(in: network, relabelling: files))
     }
 
-    /// Writes the task's files, with owners as the users of its containers have them on the node.
-    private func place(
-        _ task: SwarmTask,
-        _ more: [ContainerFile],
-        in network: String
-    ) async throws -> [Mount] {
-        var owners = OwnerMap()
-        if engine.remapsUsers, let pid = try await engine.inspect(network)?.pid {
-            owners = try OwnerMap(of: pid)
+    private func start(_ container: String, of task: SwarmTask) async throws -> Work.StepEnd {
+        if task.isAttachment || hooks.isOnHost(task) {
+            return .container(try await engine.start(container))
         }
-        return try await hooks.place(task, node, more, owners)
+        try await hooks.prepare(task, container)
+        let networks = hooks.engineNetworks(task)
+        try await engine.with(networks) {
+            for network in networks.dropFirst() {
+                try await engine.connect(container, of: task, to: network)
+            }
+        }
+        let sight = try await engine.start(container)
+        if case .running(_, let health) = sight?.state, health != .unchecked {
+            engine.starts.hold(container)
+        }
+        return .gated(sight)
     }
 
     /// Pulls an image, but uses the one that is there if its digest is given or the pull fails.
@@ -148,7 +135,9 @@ struct StepRunner: Sendable {
         } catch {
             if isPresent {
                 if Task.isCancelled { return }
-                return hooks.warn("cannot pull \(spec.image), using the local image: \(error)")
+                return hooks.machine.warn(
+                    "cannot pull \(spec.image), using the local image: \(error)"
+                )
             }
             if case .lost = error { throw error }
             throw ContainerBody.Refusal(description: "No such image: \(spec.image) (\(error))")
@@ -172,21 +161,5 @@ struct StepRunner: Sendable {
         case .lost(let error): return Work.Failure(error.isUnsent ? .passing : .unknown, "\(fault)")
         case .unreadable: return Work.Failure(.unknown, "\(fault)")
         }
-    }
-}
-
-/// Runs pieces of work one after another.
-private actor Turns {
-    private var last: Task<Void, Never>?
-
-    func take<Value: Sendable>(
-        _ work: @escaping @Sendable () async throws -> Value
-    ) async throws -> Value {
-        let task = Task { [last] in
-            await last?.value
-            return try await work()
-        }
-        last = Task { _ = await task.result }
-        return try await task.value
     }
 }

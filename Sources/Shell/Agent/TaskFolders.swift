@@ -44,6 +44,19 @@ package struct TaskFolders: Sendable {
         }
     }
 
+    /// Gives a task's files the owners that its container's users have on the node.
+    package func remap(_ task: SwarmTask, by owners: OwnerMap) throws {
+        guard let spec = task.template.value.spec.container else { return }
+        let files = spec.secrets.map(\.file) + spec.configs.filter { !$0.isForRuntime }.map(\.file)
+        for (place, file) in files.compactMap({ $0 }).enumerated() {
+            let (user, group) = owners.onNode(
+                user: UInt32(file.user) ?? 0,
+                group: UInt32(file.group) ?? 0
+            )
+            try MemoryFolder.give("\(folder(task.id))/\(place)", user: user, group: group)
+        }
+    }
+
     /// Like `write`, but changes files that exist in place, since a container may have them mounted.
     package func renew(_ files: [ContainerFile], for task: TaskID) throws {
         guard names(in: folder(task)).count == files.count else {

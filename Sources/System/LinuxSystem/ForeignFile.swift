@@ -109,9 +109,10 @@ package struct ForeignFile: ~Copyable {
     ///
     /// Throws EFBIG when the file is too long.
     func bytes() throws(SystemError) -> [UInt8] {
-        var bytes = [UInt8](repeating: 0, count: Self.bytesMax + 1)
+        var bytes = [UInt8](repeating: 0, count: 4_096)
         var filled = 0
-        while filled < bytes.count {
+        while filled <= Self.bytesMax {
+            if filled == bytes.count { bytes += [UInt8](repeating: 0, count: filled) }
             let start = filled
             let count = unsafe bytes.withUnsafeMutableBytes { rawBytes in
                 let rest = unsafe rawBytes[start...]
@@ -161,6 +162,14 @@ package struct ForeignFile: ~Copyable {
         if fresh == old { return }
         try DurableFile.write(fresh, to: file.file.raw, at: 0)
         if ftruncate(file.file.raw, fresh.count) != 0 { throw .last("ftruncate \(place.path)") }
+    }
+
+    /// Like `edit` with a whole new text, and creates a missing file.
+    package static func write(_ place: Place, _ text: String) throws(SystemError) {
+        if (try? FileIdentity(path: place.path)) == nil { _ = try create(place, before: { _ in }) }
+        guard let file = try open(place, before: { _ in }) else { return }
+        try DurableFile.write(Array(text.utf8), to: file.file.raw, at: 0)
+        if ftruncate(file.file.raw, text.utf8.count) != 0 { throw .last("ftruncate \(place.path)") }
     }
 
     /// Deletes the file made by `create`, or truncates it if its name now refers to another file.

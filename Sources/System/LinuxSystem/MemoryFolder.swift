@@ -41,6 +41,11 @@ package enum MemoryFolder {
         if fchown(file.raw, user, group) != 0 { throw .last("fchown \(path)") }
     }
 
+    /// Gives a file other owners.
+    package static func give(_ path: String, user: UInt32, group: UInt32) throws(SystemError) {
+        if unsafe chown(path, user, group) != 0 { throw .last("chown \(path)") }
+    }
+
     /// Takes away a file's bytes, also from those who have opened it.
     package static func empty(_ path: String) throws(SystemError) {
         if unsafe truncate(path, 0) != 0 { throw .last("truncate \(path)") }

@@ -86,13 +86,15 @@ package enum ProcessWatch {
         return Descriptor(owning: raw)
     }
 
+    /// The words of a process's command; none if it has ended.
+    package static func command(of pid: Int32) -> [String] {
+        let line = try? TextFile.read(path: "/proc/\(pid)/cmdline", bytesMax: 1 << 20)
+        return (line ?? "").split(separator: "\0").map { String($0) }
+    }
+
     /// Kills a process if it runs this program; a reused pid belongs to another one.
     package static func kill(pid: Int32, running program: String) {
-        let line = try? TextFile.bytes(path: "/proc/\(pid)/cmdline", bytesMax: 1 << 20)
-        guard pid > 0, line?.prefix(while: { $0 != 0 }).elementsEqual(program.utf8) == true else {
-            return
-        }
-        Glibc.kill(pid, SIGKILL)
+        if pid > 0, command(of: pid).first == program { Glibc.kill(pid, SIGKILL) }
     }
 
     /// Clock ticks after boot at which the process started (proc(5), field 22 of `stat`).

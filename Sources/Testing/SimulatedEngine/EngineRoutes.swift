@@ -158,10 +158,6 @@ extension EngineState {
         case ("GET", "json"): return .json(200, container.inspection)
         case ("POST", "start"):
             if container.isRunning { return .empty(304) }
-            let mode = container.body["HostConfig"]?["NetworkMode"]?.stringValue ?? ""
-            if mode.hasPrefix("container:"), find(String(mode.dropFirst(10)))?.isRunning != true {
-                return .failure(409, "cannot join network of a non running container: \(mode)")
-            }
             start(id)
             return .empty(204)
         case ("POST", "stop"):
@@ -212,10 +208,6 @@ extension EngineState {
             return .failure(404, "page not found")
         }
         let tag = request.query["tag"] ?? "latest"
-        if request.query["fromSrc"] != nil {
-            images.insert(request.query["repo"] ?? "")
-            return .json(200, ["status": "sha256:0"])
-        }
         if let auth = request.auth { credentials.append(auth) }
         let name = request.query["fromImage"] ?? ""
         let image = name + (tag.hasPrefix("sha256:") ? "@" : ":") + tag
@@ -254,10 +246,13 @@ extension EngineState.Container {
         shown["OOMKilled"] = false
         if case .running(let pid) = state { shown["Pid"] = .integer(pid) }
         if case .exited(let code) = state { shown["ExitCode"] = .integer(code) }
-        if let health { shown["Health"] = ["Status": .string(health)] }
+        if let health { shown["Health"] = ["Status": .string(health), "Log": .array(checks)] }
         return [
             "Id": .string(id), "Name": .string("/\(name)"), "State": shown,
-            "Config": ["Labels": labels, "Image": .string(image)],
+            "Config": [
+                "Labels": labels, "Image": .string(image),
+                "Healthcheck": body["Healthcheck"] ?? .null,
+            ],
             "HostConfig": body["HostConfig"] ?? .object([]),
         ]
     }

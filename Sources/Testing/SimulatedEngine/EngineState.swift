@@ -17,6 +17,8 @@ package struct EngineState {
         package var state = State.created
         /// `starting`, `healthy` or `unhealthy`; nil without a health check.
         package var health: String?
+        /// The engine's log of health checks.
+        var checks: [JSONValue] = []
         package var starts = 0
         package var log: [String] = []
 
@@ -125,7 +127,9 @@ package struct EngineState {
 
     // MARK: Containers
 
-    mutating func create(_ name: String, _ body: JSONValue) -> String {
+    /// Creates a container, and returns its id.
+    @discardableResult
+    package mutating func create(_ name: String, _ body: JSONValue) -> String {
         count += 1
         let digits = String(count, radix: 16)
         let id = String(repeating: "0", count: 64 - digits.count) + digits
@@ -137,7 +141,8 @@ package struct EngineState {
         return id
     }
 
-    mutating func start(_ id: String) {
+    /// Starts the container with this id.
+    package mutating func start(_ id: String) {
         count += 1
         containers[id]?.state = .running(pid: Int32(truncatingIfNeeded: 1_000 + count))
         containers[id]?.starts += 1
@@ -168,9 +173,16 @@ package struct EngineState {
         tell(container, podman == nil ? "destroy" : "remove")
     }
 
-    /// Sets the result of a container's health check.
-    package mutating func setHealth(_ name: String, _ health: String) {
+    /// Sets the result of a container's health check, which began at `time`, by default after any start.
+    package mutating func setHealth(
+        _ name: String,
+        _ health: String,
+        time: String = "2200-01-01T00:00:00Z"
+    ) {
         guard let container = find(name) else { return }
+        containers[container.id]?.checks.append([
+            "Start": .string(time), "ExitCode": health == "healthy" ? 0 : 1,
+        ])
         containers[container.id]?.health = health
         tell(container, "health_status: \(health)")
     }

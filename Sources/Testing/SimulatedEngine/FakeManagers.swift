@@ -57,15 +57,15 @@ package final class FakeManagers: Sendable {
     }
 
     private var hooks: AgentHooks {
-        AgentHooks(
+        var hooks = AgentHooks(
             wire: { [self] task, pid in
                 note(task.id, pid > 0 ? "wire" : "wire nothing")
                 return []
             },
             serve: { [self] task, pid in note(task.id, pid > 0 ? "serve" : "serve nothing") },
-            place: { [self] task, node, more, _ in
+            place: { [self] task, node in
                 let known = state.withLock { $0.files }
-                let files = try ContainerFile.all(of: task, on: node, from: known) + more
+                let files = try ContainerFile.all(of: task, on: node, from: known)
                 return files.map { file in
                     var mount = Mount()
                     mount.source = "/files/" + String(decoding: file.bytes, as: UTF8.self)
@@ -79,6 +79,11 @@ package final class FakeManagers: Sendable {
             drain: { [self] id in note(id, "drain") },
             unwire: { [self] id in note(id, "unwire") }
         )
+        hooks.release = { [self] task, _, isClosed, _ in
+            note(task.id, "release")
+            return isClosed
+        }
+        return hooks
     }
 
     // MARK: Tasks

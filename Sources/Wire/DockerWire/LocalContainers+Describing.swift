@@ -18,16 +18,17 @@ extension LocalContainers {
         record(of: container) != nil || task(of: container).map { !assignment.isOnHost($0) } == true
     }
 
-    /// The id or name of a container's pause container, if `describe` needs that one.
-    package func pause(of container: JSONValue) -> String? {
-        guard let task = task(of: container) else { return record(of: container)?.pause }
-        return assignment.engineNetworks(of: task).isEmpty
-            ? nil : Work.networkContainerName(of: task.id)
+    /// Whether the container, listed or inspected, is that of one of this node's tasks.
+    package func isTask(_ container: JSONValue) -> Bool { task(of: container) != nil }
+
+    /// An entry of `docker system df`.
+    package static func describe(used container: JSONValue) -> JSONValue? {
+        isPause(container) ? nil : SocketMounts.restore(GateLabel.restore(container))
     }
 
     /// An entry of `docker ps`; `exposed`: the ports of its image.
     func describe(listed container: JSONValue, pause: JSONValue?, exposed: [String]) -> JSONValue {
-        var container = SocketMounts.restore(container)
+        var container = SocketMounts.restore(GateLabel.restore(container))
         let state = container["State"]?.stringValue ?? ""
         let isRunning = ["running", "paused"].contains(state)
         guard var own = description(of: container, pause: pause, isRunning: isRunning) else {
@@ -43,7 +44,7 @@ extension LocalContainers {
 
     /// The reply to `docker inspect`; `pause`: inspected too.
     package func describe(inspected container: JSONValue, pause: JSONValue?) -> JSONValue {
-        var container = SocketMounts.restore(container)
+        var container = SocketMounts.restore(GateLabel.restore(container))
         let isRunning = container["State"]?["Running"] == true
         guard var own = description(of: container, pause: pause, isRunning: isRunning) else {
             return container
@@ -57,27 +58,18 @@ extension LocalContainers {
         if let ports = own.ports { settings["Ports"] = isRunning ? ports.bindings : [:] }
         settings["Networks"] = .object(own.networks)
         if let mode = own.mode { host["NetworkMode"] = .string(mode) }
-        if let moved = pause.map({ ContainerNamespace($0).settings })
-            ?? task(of: container)?.settings
-        {
-            for key in StandaloneRequest.namespaceKeys { host[key] = moved[key] ?? host[key] }
-            let sysctls = [host, moved].flatMap { $0["Sysctls"]?.objectValue ?? [] }
-            if !sysctls.isEmpty { host["Sysctls"] = .object(sysctls) }
-        }
-        for key in ["Hostname", "Domainname"] {
-            config[key] = pause?["Config"]?[key] ?? config[key]
-        }
+        if let task = task(of: container) { host["PortBindings"] = task.portBindings }
         container["Config"] = config
         container["HostConfig"] = host
         container["NetworkSettings"] = settings
-        return container
+        return withSettings(of: pause, container)
     }
 
-    private func record(of container: JSONValue) -> StandaloneContainer? {
+    func record(of container: JSONValue) -> StandaloneContainer? {
         container["Id"]?.stringValue.flatMap { standalone[$0] }
     }
 
-    private func task(of container: JSONValue) -> SwarmTask? {
+    func task(of container: JSONValue) -> SwarmTask? {
         let label = container.containerLabels?[ContainerLabel.task]?.stringValue
         guard let task = label.flatMap({ TaskID($0) }).flatMap({ assignment.tasks[$0] }) else {
             return nil
@@ -109,8 +101,10 @@ extension LocalContainers {
                     of: task.id
                 )
                 endpoint["DNSNames"] = Self.names([task.displayName, Self.short(id), hostname])
-                let local = pause?["NetworkSettings"]?["Networks"]?[name]
-                own.networks.append(JSONMember(name, local ?? endpoint))
+                let local = (pause ?? container)["NetworkSettings"]?["Networks"]?[name]
+                own.networks.append(
+                    JSONMember(name, assignment.isOnHost(task) ? endpoint : local ?? endpoint)
+                )
             }
         } else if let record = standalone[id] {
             own = description(
@@ -131,7 +125,7 @@ extension LocalContainers {
         isRunning: Bool
     ) -> Description {
         let (setup, short) = (record.setup, Self.short(record.container))
-        var own = Description(mode: record.pause == nil ? nil : record.mode)
+        var own = Description(mode: record.isManaged ? record.mode : nil)
         if setup.engineNetworks != .routed {
             own.ports = ContainerPorts(exposed: setup.exposed, published: setup.published)
         }
@@ -139,7 +133,7 @@ extension LocalContainers {
             guard network.value["DNSNames"].isSet else { return network }
             var network = network
             let names = network.value["DNSNames"].texts.filter {
-                Work.task(ofNetworkContainer: $0) == nil
+                PauseContainer.task(named: $0) == nil
             }
             network.value["DNSNames"] = .strings(names)
             return network
@@ -209,28 +203,15 @@ extension LocalContainers {
 }
 
 extension SwarmTask {
-    /// What its pause container has of the user's `HostConfig`.
-    fileprivate var settings: JSONValue {
-        let spec = template.value.spec.container ?? ContainerSpec()
+    /// Its ports in host mode, as `HostConfig` has them.
+    fileprivate var portBindings: JSONValue {
         var bindings: JSONValue = [:]
         for port in template.value.endpoint.ports where port.mode == .host {
             let key = "\(port.target)/\(Names.transport.name(port.transport))"
             let binding: JSONValue = ["HostIp": "", "HostPort": .string("\(port.published)")]
             bindings[key] = .array((bindings[key]?.arrayValue ?? []) + [binding])
         }
-        let sysctls = spec.sysctls.entries.filter { $0.key.hasPrefix("net.") }
-        var settings: JSONValue = [
-            "PortBindings": bindings,
-            "Sysctls": .object(sysctls.map { JSONMember($0.key, .string($0.value)) }),
-        ]
-        let lists = [
-            ("Dns", spec.dns?.nameservers), ("DnsSearch", spec.dns?.search),
-            ("DnsOptions", spec.dns?.options), ("ExtraHosts", spec.extraHosts),
-        ]
-        for case (let key, let list?) in lists where !list.isEmpty {
-            settings[key] = .strings(list)
-        }
-        return settings
+        return bindings
     }
 }
 

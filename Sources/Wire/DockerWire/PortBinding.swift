@@ -1,7 +1,7 @@
 package import Base
 package import JSONWire
 package import Overlay
-package import SwarmCore
+import SwarmCore
 
 /// One `--publish` of a standalone container, before the node has chosen its port.
 package struct PortBinding: Hashable, Sendable {
@@ -65,22 +65,6 @@ package struct PortBinding: Hashable, Sendable {
     package func isMet(by port: NodePort, to target: UInt16) -> Bool {
         (transport, self.target) == (port.transport, target) && address == port.address
             && (choices.upperBound == 0 || choices.contains(port.number))
-    }
-}
-
-extension PortConfig {
-    /// Reads `8080:80/tcp`, as earlier versions gave it to a pause container; nil for anything else.
-    package init?(argument: String) {
-        let parts = argument.split(omittingEmptySubsequences: false) { ":/".contains($0) }
-        guard parts.count == 3, let published = UInt16(parts[0]), let target = UInt16(parts[1]),
-            target > 0, let transport = Names.transport.value(String(parts[2]))
-        else { return nil }
-        self.init(
-            target: UInt32(target),
-            published: UInt32(published),
-            transport: transport,
-            mode: .host
-        )
     }
 }
 

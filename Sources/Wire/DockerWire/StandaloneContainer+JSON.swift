@@ -33,7 +33,7 @@ extension StandaloneContainer {
             ]
         }
         let ports = ContainerPorts(published: setup.published).bindings
-        return [
+        var json: JSONValue = [
             "id": .string("\(id)"), "container": .string(container), "pause": .optional(pause),
             "mode": .string(mode), "networks": .array(networks), "name": .string(setup.name),
             "hostname": .string(setup.hostname), "servers": .strings(setup.servers),
@@ -42,6 +42,12 @@ extension StandaloneContainer {
             "engineResolver": .bool(setup.hasEngineResolver),
             "resolvConf": .optional(setup.resolvConf),
         ]
+        if hasGate { json["gate"] = true }
+        let sysctls = setup.interfaceSettings.map {
+            JSONMember("net/\($0.name)", .string($0.value))
+        }
+        if !sysctls.isEmpty { json["interfaceSysctls"] = .object(sysctls) }
+        return json
     }
 
     private init?(_ json: JSONValue) {
@@ -55,7 +61,11 @@ extension StandaloneContainer {
                 exposed: []
             )
         else { return nil }
-        self.init(id: id, container: text("container"), pause: json["pause"]?.stringValue)
+        self.init(id: id, container: text("container"))
+        (hasGate, pause) = (json["gate"] == true, json["pause"]?.stringValue)
+        setup.interfaceSettings = (json["interfaceSysctls"]?.objectValue ?? []).compactMap {
+            KernelSetting(interfaceSysctl: $0.key, $0.value.stringValue ?? "")
+        }
         mode = text("mode")
         for network in json["networks"]?.arrayValue ?? [] {
             guard let task = TaskID(text("task", in: network)) else { return nil }

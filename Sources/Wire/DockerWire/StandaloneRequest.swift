@@ -5,19 +5,14 @@ package import SwarmCore
 
 /// A request to create a container on networks of which some may be the swarm's.
 ///
-/// The container engine does not know those. So a pause container has the network namespace and all
-/// that belongs to it, and the user's container joins that one.
+/// The container engine does not know those. So it creates the container without a network, and with
+/// the gate.
 package struct StandaloneRequest: Sendable {
-    /// The members of `HostConfig` that the engine refuses for a container in another's namespace.
-    static let namespaceKeys = [
-        "Dns", "DnsSearch", "DnsOptions", "ExtraHosts", "PortBindings", "PublishAllPorts",
-    ]
-
     /// The names of its networks, with their settings.
     package let networks: [JSONMember]
     package let mode: String
     package let body: JSONValue
-    package let host: JSONValue
+    private let host: JSONValue
 
     /// Returns nil if the container gets no network namespace of its own, or the default network.
     package init?(_ body: JSONValue) {
@@ -39,53 +34,6 @@ package struct StandaloneRequest: Sendable {
         try StandaloneContainer.Connection.check([
             "Links": host["Links"] ?? .null, "MacAddress": body["MacAddress"] ?? .null,
         ])
-    }
-
-    /// The body that creates the pause container, which is on no network yet.
-    ///
-    /// Its label keeps the user's settings. `exposed`: the ports of the user's image. Podman gets
-    /// only what it takes for such a container.
-    package func pause(
-        image: String,
-        program: String,
-        exposed: [String],
-        isPodman: Bool
-    ) -> JSONValue {
-        var settings: JSONValue = [:]
-        for key in Self.namespaceKeys { settings[key] = host[key] }
-        settings["Sysctls"] = sysctls { $0.hasPrefix("net.") }
-        var own = isPodman ? ["Sysctls": settings["Sysctls"] ?? .null] : settings
-        own["NetworkMode"] = "none"
-        own["RestartPolicy"] = ["Name": "no"]
-        own["LogConfig"] = ["Type": "none"]
-        own["UsernsMode"] = host["UsernsMode"]
-        var pause: JSONValue = [
-            "Image": .string(image), "Entrypoint": [.string(program)], "HostConfig": own,
-            "Labels": [
-                ContainerLabel.network: "", ContainerLabel.standalone: .string("\(settings)"),
-            ],
-        ]
-        for key in ["Hostname", "Domainname"] { pause[key] = body[key] }
-        let names: [String] = Set(exposed).union(body["ExposedPorts"].keys).sorted()
-        pause["ExposedPorts"] = .object(names.map { JSONMember($0, [:]) })
-        return pause
-    }
-
-    /// The body that creates the user's container, which joins its pause container.
-    package func container(in pause: String) -> JSONValue {
-        var (body, host) = (body, host)
-        host["NetworkMode"] = .string("container:\(pause)")
-        for key in Self.namespaceKeys { host[key] = nil }
-        host["Sysctls"] = sysctls { !$0.hasPrefix("net.") }
-        for key in ["Hostname", "Domainname", "ExposedPorts", "NetworkingConfig"] {
-            body[key] = nil
-        }
-        body["HostConfig"] = host
-        return body
-    }
-
-    private func sysctls(_ isWanted: (String) -> Bool) -> JSONValue {
-        .object((host["Sysctls"]?.objectValue ?? []).filter { isWanted($0.key) })
     }
 }
 

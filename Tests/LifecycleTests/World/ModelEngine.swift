@@ -4,12 +4,11 @@ import SwarmCore
 struct ModelEngine {
     struct Container {
         let task: TaskID
-        let role: Work.Role
         let id: String
         var state = ContainerSight.State.created
 
         var sight: ContainerSight { ContainerSight(id: id, state: state) }
-        var listed: Work.ListedContainer { Work.ListedContainer(task: task, role: role, id: id) }
+        var listed: Work.ListedContainer { Work.ListedContainer(task: task, role: .task, id: id) }
         var isRunning: Bool { sight.pid != nil }
     }
 
@@ -32,10 +31,8 @@ struct ModelEngine {
         }
         return survey
     }
-    /// Tasks whose own container runs.
-    var running: Set<TaskID> {
-        Set(containers.values.filter { $0.role == .task && $0.isRunning }.map(\.task))
-    }
+    /// Tasks whose container runs.
+    var running: Set<TaskID> { Set(containers.values.filter(\.isRunning).map(\.task)) }
 
     /// All containers end with the machine.
     mutating func crash() {
@@ -45,41 +42,34 @@ struct ModelEngine {
 
     mutating func perform(_ step: Work.Step, _ id: TaskID, _ task: SwarmTask?) -> Work.StepEnd {
         switch step {
-        case .look(let network, let container):
-            return .saw(
-                network: name(of: network).flatMap { containers[$0]?.sight },
-                container: container.flatMap { name(of: $0) }.flatMap { containers[$0]?.sight }
-            )
-        case .createNetworkContainer:
-            let name = Work.networkContainerName(of: id)
-            create(name, id, .network)
-            return start(name)
-        case .create(let network):
-            guard let task, let holder = name(of: network), containers[holder]?.isRunning == true
-            else { return .failed(Work.Failure(.final, "No such container: \(network)")) }
-            create(task.displayName, id, .task)
+        case .look(let container, _):
+            let sight = container.flatMap { name(of: $0) }.flatMap { containers[$0]?.sight }
+            return .saw(container: sight, pause: nil)
+        case .create:
+            guard let task else { return .failed(Work.Failure(.final, "the task was deleted")) }
+            create(task.displayName, id)
             return .container(containers[task.displayName]?.sight)
         case .start(let container): return start(container)
         case .stop(let container, _):
             guard let name = name(of: container) else { return .container(nil) }
             if containers[name]?.isRunning == true { set(name, .exited(code: 143, cause: "")) }
             return .container(containers[name]?.sight)
-        case .removeNetworkContainer(let container), .removeContainer(let container):
+        case .removePause(let container), .removeContainer(let container):
             if let name = name(of: container), let old = containers.removeValue(forKey: name) {
                 events.append(.seen(old.listed, nil))
             }
-        case .pull, .wire, .serve, .announce, .drain, .unwire, .removeFiles: break
+        case .pull, .wire, .serve, .release, .announce, .drain, .unwire, .removeFiles: break
         }
         return .done
     }
 
-    private mutating func create(_ name: String, _ task: TaskID, _ role: Work.Role) {
+    private mutating func create(_ name: String, _ task: TaskID) {
         if containers[name] != nil { return }
-        if containers.values.contains(where: { $0.task == task && $0.role == role }) {
+        if containers.values.contains(where: { $0.task == task }) {
             problem = problem ?? "task \(task) has two containers"
         }
         count += 1
-        let container = Container(task: task, role: role, id: "c\(count)")
+        let container = Container(task: task, id: "c\(count)")
         containers[name] = container
         events.append(.appeared(container.listed))
     }
@@ -91,7 +81,7 @@ struct ModelEngine {
         if case .exited = old.state { problem = problem ?? "\(name) is started twice" }
         count += 1
         if !old.isRunning { set(name, .running(pid: count, .unchecked)) }
-        return .container(containers[name]?.sight)
+        return .gated(containers[name]?.sight)
     }
 
     private mutating func set(_ name: String, _ state: ContainerSight.State) {

@@ -12,14 +12,18 @@ private struct Bench: ~Copyable {
     var report: StandaloneReport?
     var now = Moment.zero
     var isDiskFull = false
+    /// Why the gate cannot start the command.
+    var commandFailure: String?
 
-    init() {
+    init(hasPause: Bool = true) {
         guard let own = TaskID("s1"), let grant = TaskID("g1") else { preconditionFailure() }
         work = Work()
         task = StandaloneTask(id: own, container: "user")
-        task.pause = "pause"
+        (task.hasGate, task.pause) = (!hasPause, hasPause ? "pause" : nil)
         task.requests = [AttachmentRequest(task: grant, container: "user", network: "shop")]
-        for id in ["user", "pause"] { containers[id] = ContainerSight(id: id, state: .created) }
+        for id in hasPause ? ["user", "pause"] : ["user"] {
+            containers[id] = ContainerSight(id: id, state: .created)
+        }
         for input in [Work.Input.standalone([task]), .assigned([]), .connected, .listed(1, [])] {
             handle(input)
         }
@@ -58,13 +62,15 @@ private struct Bench: ~Copyable {
 
     private mutating func perform(_ step: Work.Step) -> Work.StepEnd {
         switch step {
-        case .look(let pause, let user):
-            return .saw(network: containers[pause], container: containers[user ?? ""])
+        case .look(let user, let pause):
+            return .saw(container: containers[user ?? ""], pause: containers[pause ?? ""])
+        case .release where commandFailure != nil:
+            return .failed(Work.Failure(.final, commandFailure ?? ""))
         case .serve where isDiskFull: return .failed(Work.Failure(.unknown, "no space left"))
         case .start(let id):
             containers[id] = ContainerSight(id: id, state: .running(pid: 7, .unchecked))
         case .stop(let id, _): containers[id]?.state = .exited(code: 137, cause: "")
-        case .removeNetworkContainer(let id): containers[id] = nil
+        case .removePause(let id): containers[id] = nil
         default: break
         }
         steps.append(String("\(step)".prefix { $0 != "(" }))
@@ -106,7 +112,64 @@ private struct Bench: ~Copyable {
 
 @Suite("Standalone containers as tasks of Work")
 struct StandaloneTests {
-    @Test("it is connected before its start, and gives everything back after its end")
+    @Test("its gate opens once it is connected, after each start")
+    func gate() throws {
+        var bench = Bench(hasPause: false)
+        bench.hold(true)
+        try bench.grant()
+        #expect(bench.steps == [] && bench.report == .settled(revision: 1, problem: nil))
+        for pid: Int32 in [8, 9] {
+            bench.set(.running(pid: pid, .unchecked))
+            #expect(bench.steps == ["wire", "serve", "announce", "release"])
+        }
+        bench.hold(false)
+        #expect(bench.steps == [])
+        bench.set(nil)
+        #expect(bench.steps == ["unwire"] && bench.requests == [] && bench.report == .removed)
+    }
+
+    @Test("one that the engine has started waits for its address, and says so")
+    func waiting() throws {
+        var bench = Bench(hasPause: false)
+        bench.set(.running(pid: 8, .unchecked))
+        let retries = bench.work.retries.map(\.text)
+        #expect(
+            retries == [
+                "container user: it waits for the managers to give it an address on network shop"
+            ]
+        )
+        try bench.grant()
+        let isDone = bench.work.retries.isEmpty
+        #expect(isDone && bench.steps.last == "release")
+    }
+
+    @Test(
+        "one that cannot get past its gate is stopped, with the reason",
+        arguments: [false, true]
+    )
+    func stopped(isByManagers: Bool) throws {
+        var bench = Bench(hasPause: false)
+        bench.commandFailure = "no such command"
+        bench.set(.running(pid: 8, .unchecked))
+        try bench.grant(refusal: isByManagers ? "network shop not found" : nil)
+        bench.wait(seconds: 1)
+        let problem = isByManagers ? "network shop not found" : "no such command"
+        #expect(bench.containers["user"]?.pid == nil && bench.requests == [])
+        #expect(bench.report == .settled(revision: 0, problem: problem))
+    }
+
+    @Test("one whose pause container was killed is connected again")
+    func killedPause() throws {
+        var bench = Bench()
+        try bench.run()
+        bench.containers["pause"]?.state = .exited(code: 137, cause: "")
+        bench.handle(.touched(container: "pause"))
+        #expect(bench.steps == ["wire", "serve", "announce"])
+    }
+
+    @Test(
+        "one with a pause container is connected before its start, and gives everything back after its end"
+    )
     func life() throws {
         var bench = Bench()
         #expect(bench.requests == [])

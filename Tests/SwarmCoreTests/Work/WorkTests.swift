@@ -12,7 +12,7 @@ struct WorkTests {
         world.run(milliseconds: 1_000)
         #expect(world.status(task) == "running started")
         #expect(world.tasks[task.id]?.status.container?.pid ?? 0 > 0)
-        #expect(world.containers.count == 2)
+        #expect(world.containers.values.map(\.isAtGate) == [false])
         #expect(world.announced == [task.id])
         world.want(task.id, .shutdown)
         world.run(milliseconds: 2_000)
@@ -100,7 +100,7 @@ struct WorkTests {
         world.run(milliseconds: 600_000)
         let cause = "starting the task's resolver failed: no space left"
         #expect(world.status(old) == "running started: \(cause)")
-        #expect(world.status(new) == "rejected preparing: \(cause)")
+        #expect(world.status(new) == "failed starting: \(cause)")
         #expect(world.retries == ["task \(old.displayName): \(cause)"])
         world.faults.isDiskFull = false
         world.run(milliseconds: 31_000)
@@ -254,8 +254,8 @@ struct WorkTests {
         work.handle(.changed((1...10).map { SwarmTask.fake($0) }, deleted: []), at: .zero)
         work.end(.done)
         let steps = work.steps()
-        #expect(steps.map(\.step) == Array(repeating: .createNetworkContainer, count: 3))
-        let sight = ContainerSight(id: "n", state: .running(pid: 1, .unchecked))
+        #expect(steps.map(\.step) == Array(repeating: .create, count: 3))
+        let sight = ContainerSight(id: "c", state: .created)
         if let first = steps.first { work.handle(.ended(first.id, .container(sight)), at: .zero) }
         #expect(work.steps().count == 1)
     }
@@ -266,15 +266,39 @@ struct WorkTests {
         let task = SwarmTask.fake(1)
         work.begin(task)
         work.end(.done)
-        work.end(.container(ContainerSight(id: "n", state: .running(pid: 1, .unchecked))))
-        work.end(.done)
-        work.end(.done)
         work.end(.container(ContainerSight(id: "c", state: .created)))
-        work.end(.container(ContainerSight(id: "c", state: .running(pid: 2, .starting))))
+        work.end(.gated(ContainerSight(id: "c", state: .running(pid: 2, .starting))))
+        for _ in ["wire", "serve", "release"] { work.end(.done) }
         #expect(work.steps().isEmpty)
         #expect(work.status(of: task.id)?.state == .starting)
         let container = Work.ListedContainer(task: task.id, role: .task, id: "c")
         work.handle(.seen(container, .running(pid: 2, .healthy)), at: .zero)
+        #expect(work.steps().map(\.step) == [.announce])
+    }
+
+    @Test(
+        "health checks that ran at the gate count for nothing",
+        arguments: [ContainerSight.Health.healthy, .unhealthy]
+    )
+    func earlyHealth(early: ContainerSight.Health) throws {
+        var work = Work()
+        let task = SwarmTask.fake(1)
+        func sight(_ health: ContainerSight.Health) -> ContainerSight {
+            ContainerSight(id: "c", state: .running(pid: 2, health))
+        }
+        work.begin(task)
+        work.end(.done)
+        work.end(.container(ContainerSight(id: "c", state: .created)))
+        work.end(.gated(sight(early)))
+        for _ in ["wire", "serve"] { work.end(.done) }
+        work.end(.container(sight(.outdated)))
+        #expect(work.steps().isEmpty)
+        #expect(work.status(of: task.id)?.state == .starting)
+        #expect(work.nextWake?.moment == Moment.zero.advanced(milliseconds: 1_000))
+        let now = try #require(work.nextWake?.moment)
+        work.wake(at: now)
+        let look = try #require(work.steps().first)
+        work.handle(.ended(look.id, .saw(container: sight(.healthy), pause: nil)), at: now)
         #expect(work.steps().map(\.step) == [.announce])
     }
 
@@ -286,15 +310,11 @@ struct WorkTests {
         let task = SwarmTask.fake(1)
         work.begin(task)
         work.end(.done)
-        #expect(work.steps().map(\.step) == [.createNetworkContainer])
+        #expect(work.steps().map(\.step) == [.create])
         work.wake(at: try #require(work.nextWake?.moment))
         #expect(work.steps().isEmpty)
         work.wake(at: try #require(work.nextWake?.moment))
-        let look = Work.Step.look(
-            network: Work.networkContainerName(of: task.id),
-            container: task.displayName
-        )
-        #expect(work.steps().map(\.step) == [look])
+        #expect(work.steps().map(\.step) == [.look(container: task.displayName, pause: nil)])
     }
 
     @Test(
@@ -353,6 +373,11 @@ extension WorkWorld {
             case (10, _):
                 let names = containers.keys.sorted()
                 if chance(30), let name = names.first { destroy(name) }
+            case (11, let id?) where chance(30):
+                if let name = tasks[id]?.displayName, containers[name]?.isRunning == true {
+                    restart(name)
+                }
+            case (11, _) where chance(30): adopt(.fake(turn), isRunning: chance(70))
             case (11, _) where chance(30): faults.isDiskFull.toggle()
             default: reap()
             }

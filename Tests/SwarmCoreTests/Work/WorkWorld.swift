@@ -19,6 +19,8 @@ struct WorkWorld: ~Copyable {
         var lostEvents: UInt32 = 0
         /// The steps that store a resolver or names fail, until this is false again.
         var isDiskFull = false
+        /// The node's networks are not ready, until this is false again.
+        var isUnready = false
 
         static let none = Faults()
         static let many = Faults(
@@ -36,6 +38,8 @@ struct WorkWorld: ~Copyable {
         let id: String
         var state = ContainerSight.State.created
         var starts = 0
+        /// Whether its first process is still the gate.
+        var isAtGate = false
 
         var sight: ContainerSight { ContainerSight(id: id, state: state) }
         var listed: Work.ListedContainer { Work.ListedContainer(task: task, role: role, id: id) }
@@ -97,6 +101,30 @@ struct WorkWorld: ~Copyable {
     mutating func add(_ task: SwarmTask) {
         tasks[task.id] = task
         assign()
+    }
+
+    /// Adds a task as an earlier version has left it, with a pause container, and restarts the daemon.
+    mutating func adopt(_ task: SwarmTask, isRunning: Bool) {
+        var task = task
+        create(PauseContainer.name(of: task.id), task.id, .pause)
+        start(PauseContainer.name(of: task.id))
+        create(task.displayName, task.id, .task)
+        if isRunning { start(task.displayName) }
+        containers[task.displayName]?.isAtGate = false
+        task.status.state = isRunning ? .running : .ready
+        tasks[task.id] = task
+        restartDaemon()
+    }
+
+    /// `docker restart` at the engine.
+    mutating func restart(_ name: String) {
+        guard let container = containers[name] else { return }
+        set(name, .exited(code: 143, cause: ""))
+        count += 1
+        containers[name]?.state = .running(pid: Int32(count), .unchecked)
+        containers[name]?.isAtGate = true
+        containers[name]?.starts += 1
+        tell(.appeared(container.listed))
     }
 
     mutating func want(_ id: TaskID, _ state: TaskState) {
@@ -162,6 +190,12 @@ struct WorkWorld: ~Copyable {
         }
     }
 
+    mutating func killPause(of id: TaskID) {
+        set(PauseContainer.name(of: id), .exited(code: 137, cause: ""))
+        served.remove(id)
+        announced.remove(id)
+    }
+
     /// Somebody removes one of a task's containers.
     mutating func destroy(_ name: String) {
         guard let container = containers.removeValue(forKey: name) else { return }
@@ -215,6 +249,8 @@ struct WorkWorld: ~Copyable {
                 end = .failed(Work.Failure(.unknown, "the engine is away"))
             } else if faults.isDiskFull, step.isStoring {
                 end = .failed(Work.Failure(.unknown, "no space left"))
+            } else if faults.isUnready, case .wire = step {
+                end = .failed(Work.Failure(.waiting, "no gateway yet"))
             } else if chance(faults.refused) {
                 end = .failed(Work.Failure(.passing, "not now"))
             } else {
@@ -243,6 +279,7 @@ struct WorkWorld: ~Copyable {
                     survey.own.append(container.listed)
                     survey.conditions[container.id] = .init(container.state)
                 }
+                survey.processes = Set(containers.values.compactMap(\.sight.pid))
                 // Events overtake it.
                 post(.input(.surveyed(survey)), after: UInt64(generator.below(2_000)))
             case .begin(let id, let step, let task):
@@ -295,7 +332,9 @@ struct WorkWorld: ~Copyable {
         tasks[report.task]?.status = report.status
         guard report.status.state.isTerminal else { return }
         let isRunning = containers.values.contains { container in
+            // One that a user has started again waits at its gate.
             container.task == task.id && container.role == .task && container.isRunning
+                && (container.starts == 1 || !container.isAtGate)
         }
         check(!isRunning, "\(task.id) is \(report.status.state.name) and runs")
         check(!wired.contains(task.id), "\(task.id) has ended and has its interfaces")
@@ -310,36 +349,41 @@ struct WorkWorld: ~Copyable {
     ) -> Work.StepEnd {
         guard let id = id ?? task?.id else { return .done }
         switch step {
-        case .look(let network, let container):
+        case .look(let container, let pause):
             return .saw(
-                network: find(network)?.sight,
-                container: container.flatMap { find($0)?.sight }
+                container: container.flatMap { find($0)?.sight },
+                pause: pause.flatMap { find($0)?.sight }
             )
         case .pull: return .done
-        case .createNetworkContainer:
-            let name = Work.networkContainerName(of: id)
-            create(name, id, .network)
-            start(name)
-            return .container(containers[name]?.sight)
-        case .create(let network):
+        case .create:
             guard let task else { return .done }
-            guard find(network)?.isRunning == true else {
-                return .failed(Work.Failure(.final, "No such container: \(network)"))
-            }
-            check(wired.contains(id) && served.contains(id), "\(id) is not wired")
             folders.insert(id)
             create(task.displayName, id, .task)
             return .container(containers[task.displayName]?.sight)
         case .start(let container):
             guard let name = name(of: container) else { return .container(nil) }
+            check(task?.desired != .ready, "\(id) is started while it is only to be ready")
             start(name)
-            return .container(containers[name]?.sight)
+            return .gated(containers[name]?.sight)
+        case .release(let container, let pid, let isClosed):
+            guard let name = name(of: container), let waiting = containers[name],
+                waiting.sight.pid == pid
+            else { return isClosed ? .failed(Work.Failure(.waiting, "it has ended")) : .done }
+            check(waiting.isAtGate || !isClosed, "\(id) is taken for closed after its release")
+            check(
+                wired.contains(id) && served.contains(id),
+                "\(id) is released without its network"
+            )
+            // After a restart of the daemon, only the reported process tells of an earlier run.
+            let known = tasks[id]?.status.container?.pid ?? 0
+            check(known == 0 || known == pid, "the program of \(id) runs twice")
+            containers[name]?.isAtGate = false
         case .stop(let container, _):
             guard let name = name(of: container) else { return .container(nil) }
             check(!announced.contains(id), "\(id) is stopped before it is drained")
             if containers[name]?.isRunning == true { set(name, .exited(code: 143, cause: "")) }
             return .container(containers[name]?.sight)
-        case .removeNetworkContainer(let container), .removeContainer(let container):
+        case .removePause(let container), .removeContainer(let container):
             if let name = name(of: container) { destroy(name) }
             if case .removeContainer = step { folders.remove(id) }
         case .removeFiles: folders.remove(id)
@@ -347,7 +391,12 @@ struct WorkWorld: ~Copyable {
             wired.insert(id)
             return .wired([PortConfig(target: 80, published: 30_000, mode: .host)])
         case .serve: served.insert(id)
-        case .announce: announced.insert(id)
+        case .announce:
+            let isAtGate = containers.values.contains {
+                $0.task == id && $0.isAtGate && $0.starts == 1
+            }
+            check(!isAtGate, "\(id) is announced at its gate")
+            announced.insert(id)
         case .drain: announced.remove(id)
         case .unwire:
             wired.remove(id)
@@ -369,9 +418,11 @@ struct WorkWorld: ~Copyable {
     private mutating func start(_ name: String) {
         guard let container = containers[name], !container.isRunning else { return }
         containers[name]?.starts += 1
+        containers[name]?.isAtGate = container.role == .task
         check(container.starts == 0, "\(name) is started twice")
         count += 1
-        set(name, .running(pid: Int32(count), .unchecked))
+        containers[name]?.state = .running(pid: Int32(count), .unchecked)
+        tell(.appeared(container.listed))
     }
 
     private mutating func set(_ name: String, _ state: ContainerSight.State) {
@@ -419,7 +470,7 @@ extension Work.Step {
     /// Whether the step needs no engine.
     fileprivate var isOnNode: Bool {
         switch self {
-        case .wire, .serve, .announce, .drain, .unwire, .removeFiles: true
+        case .wire, .serve, .release, .announce, .drain, .unwire, .removeFiles: true
         default: false
         }
     }

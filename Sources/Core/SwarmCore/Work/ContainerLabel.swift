@@ -6,10 +6,8 @@ package enum ContainerLabel {
     package static let isTask = "com.docker.swarm.task"
     package static let task = "com.docker.swarm.task.id"
     package static let taskName = "com.docker.swarm.task.name"
-    /// Only on pause containers, which hold a network namespace; users never see them.
-    package static let network = "waggle.network-container"
-    /// Only on the pause containers of standalone containers.
-    package static let standalone = "waggle.plain-container"
+    /// What was changed so that the container waits at the gate, in JSON; users never see it.
+    package static let gate = "waggle.gate"
     /// Users set it to `engine` to mount the engine's socket instead of Waggle's.
     package static let socket = "waggle.socket"
     /// The sources that the user wrote for mounts of the socket, by target, in JSON.

@@ -24,6 +24,8 @@ package struct ContainerSurvey: Hashable, Sendable {
     package var own: [Work.ListedContainer] = []
     /// The condition of every container, by its id.
     package var conditions: [String: Condition] = [:]
+    /// The ids of the machine's processes, which tell of a restart; nil if they are not known.
+    package var processes: Set<Int32>?
 
     /// Creates a survey without containers.
     package init() {}
@@ -33,6 +35,7 @@ package struct ContainerSurvey: Hashable, Sendable {
         guard let sight = known.sight else { return false }
         // The list does not say reliably when a container has become healthy.
         if case .running(_, .starting) = sight.state { return true }
+        if let pid = sight.pid, processes?.contains(pid) == false { return true }
         return conditions[sight.id] != Condition(sight.state)
     }
 }

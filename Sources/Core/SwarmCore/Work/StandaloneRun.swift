@@ -5,11 +5,13 @@ package struct StandaloneTask: Hashable, Sendable {
     package var id: TaskID
     /// The id of the user's container.
     package var container: String
-    /// The id of the pause container whose namespace it joins; nil if it has its own.
+    /// Whether it waits at the gate after each start; one that was connected later does not.
+    package var hasGate = false
+    /// The id of its `PauseContainer`, if it has one.
     package var pause: String?
     /// One for each of its networks of the swarm.
     package var requests: [AttachmentRequest] = []
-    /// Whether its user is starting it, so that its networks have to be ready although it is stopped.
+    /// Whether its user is starting it, so that it needs its addresses although it is stopped.
     package var isHeld = false
     /// Rises with each change; `StandaloneReport.settled` confirms it.
     package var revision: UInt64 = 0
@@ -26,15 +28,15 @@ package struct StandaloneTask: Hashable, Sendable {
 package enum StandaloneReport: Hashable, Sendable {
     /// Its networks are as this revision says, or cannot be for this reason.
     case settled(revision: UInt64, problem: String?)
-    /// Its interfaces, names and pause container are gone.
+    /// Its interfaces and names are gone.
     case removed
 }
 
 /// What a node knows of one standalone container, and its next step.
 ///
-///     held or running → ask for addresses → start pause container → wire → serve → announce
-///     neither         → unwire → stop pause container → give the addresses back
-///     removed         → unwire → remove pause container
+///     held       → ask for addresses
+///     running    → ask for addresses → wire → serve → announce → release
+///     otherwise  → unwire → give the addresses back
 struct StandaloneRun {
     /// What the interfaces and names were made for.
     private struct Wiring: Hashable {
@@ -52,8 +54,9 @@ struct StandaloneRun {
     var reported: StandaloneReport?
     /// Whether managers are asked for its addresses; nil until the engine has been asked.
     private var wantsAddresses: Bool?
-    private var pause = TaskRun.Known.unseen(id: nil)
-    private var container = TaskRun.Known.unseen(id: nil)
+    private(set) var container = TaskRun.Known.unseen(id: nil)
+    private(set) var pause = TaskRun.Known.unseen(id: nil)
+    private var process = TaskRun.Process()
     private var ties = TaskRun.Ties(wired: .maybe, served: .maybe, announced: .maybe)
     private var wiring: Wiring?
     /// Why the current revision cannot be carried out.
@@ -64,7 +67,20 @@ struct StandaloneRun {
 
     init(_ task: StandaloneTask) { self.task = task }
 
-    private var isGone: Bool { isForsaken || container == .none }
+    var isGone: Bool { isForsaken || container == .none }
+
+    private var isAtGate: Bool {
+        task.hasGate && process.isReleased != .yes && container.sight?.isRunning == true
+    }
+
+    /// What the container is held up by; nil if by nothing.
+    var obstacle: String? {
+        guard attempts.cause == nil, isAtGate else { return attempts.cause }
+        let networks = task.requests.map(\.network).joined(separator: ", ")
+        return isWaiting
+            ? "it waits for the managers to give it an address on network \(networks)"
+            : "it waits for its networks"
+    }
 
     /// What to tell once there is no next step; nil while it waits for managers.
     var report: StandaloneReport? {
@@ -103,27 +119,28 @@ struct StandaloneRun {
     mutating func nextStep(answers: [SwarmTask?]) -> Work.Step? {
         isWaiting = false
         if pause.isUnseen || container.isUnseen {
-            return .look(network: task.pause ?? task.container, container: task.container)
+            return .look(container: task.container, pause: task.pause)
         }
         let refusal = answers.first { $0?.observed == .rejected } ?? nil
         if let refusal, !isRefused { (problem, isRefused) = (refusal.status.error, true) }
-        if task.pause != nil, pause == .none {
-            (problem, isRefused) = ("its pause container was removed", true)
-        }
+        if let pauseProblem { (problem, isRefused) = (pauseProblem, true) }
         let isRunning = container.sight?.isRunning == true
         // A user who waits gets the error. A restart policy has no such user, so it is repeated.
         let isStarting = task.isHeld ? problem == nil : container.sight?.isDue == true && !isRefused
         guard !isGone, isRunning || isStarting else { return stepToEnd() }
+        // As in Docker, a container whose start has failed is not restarted.
+        if isAtGate, isRefused, process.isReleased == .no {
+            return .stop(container: task.container, graceSeconds: 0)
+        }
         wantsAddresses = true
-        // A container that runs on has lost its network with its pause container.
-        if isRunning, pause.sight?.isRunning != true { return ties == .init() ? nil : .unwire }
-        if let id = task.pause, pause.sight?.isRunning != true {
+        if let step = stepToStartPause {
             wiring = nil
-            return .start(container: id)
+            return step
         }
         isWaiting = answers.contains { $0 == nil }
-        // A container with its own namespace is connected after its start.
-        guard !isWaiting, let pid = pause.sight?.pid, pid > 0 else { return nil }
+        guard !isWaiting, let pid = pause.sight?.pid ?? container.sight?.pid, pid > 0 else {
+            return nil
+        }
         let wanted = Wiring(
             pid: pid,
             attachments: answers.flatMap { $0?.attachments ?? [] },
@@ -136,6 +153,13 @@ struct StandaloneRun {
         if ties.wired != .yes { return .wire(pid: pid) }
         if ties.served != .yes { return .serve(pid: pid) }
         if ties.announced != .yes { return .announce }
+        if isAtGate {
+            return .release(
+                container: task.container,
+                pid: pid,
+                isClosed: process.isReleased == .no
+            )
+        }
         if container.sight?.isDue == true, !task.isHeld { return .start(container: task.container) }
         if !isRefused { problem = nil }
         return nil
@@ -145,9 +169,7 @@ struct StandaloneRun {
         wiring = nil
         if ties != TaskRun.Ties() { return .unwire }
         wantsAddresses = false
-        guard let id = task.pause, let sight = pause.sight else { return nil }
-        if isGone { return .removeNetworkContainer(id) }
-        return sight.isRunning ? .stop(container: id, graceSeconds: 0) : nil
+        return stepToEndPause
     }
 
     /// The container as the steps of tasks take it.
@@ -165,19 +187,28 @@ struct StandaloneRun {
         guard let running = running.take() else { return }
         switch (running.step, end) {
         case (let step, .failed(let failure)): return fail(step, failure, at: now, rules)
-        case (.look, .saw(let pause, let container)):
+        case (.look, .saw(let container, let pause)):
             if running.isDoubtful { return }
-            self.pause = pause.map { .there($0) } ?? .none
-            self.container = container.map { .there($0) } ?? .none
-            return
+            (self.container, self.pause) = (.init(container), .init(pause))
+            return follow(container?.pid ?? 0)
         case (.wire, _): ties.wired = .yes
         case (.serve, _): ties.served = .yes
         case (.announce, _): ties.announced = .yes
+        case (.release, _): process.isReleased = .yes
         case (.unwire, _): ties = TaskRun.Ties()
-        case (.removeNetworkContainer, _): pause = .none
+        case (.removePause, _): pause = .none
         default: doubt()
         }
         attempts = TaskRun.Attempts()
+    }
+
+    /// Notes the container's first process; 0 if it has none.
+    private mutating func follow(_ pid: Int32) {
+        if pid == 0, process.isReleased == .yes { process.isReleased = .maybe }
+        guard task.hasGate, pid > 0, pid != process.holder else { return }
+        // An earlier run of the daemon may have released the first one.
+        process = TaskRun.Process(isReleased: wantsAddresses == nil ? .maybe : .no, holder: pid)
+        if !task.isHeld { (problem, isRefused) = (nil, false) }
     }
 
     private mutating func fail(
@@ -192,6 +223,8 @@ struct StandaloneRun {
         attempts.notBefore = now.advanced(
             milliseconds: rules.pause(afterFailures: attempts.failures)
         )
+        if case .release = step, failure.kind == .unknown { process.isReleased = .maybe }
+        if case .release = step, failure.kind == .final { isRefused = true }
         let isLast = failure.kind == .final || attempts.failures >= rules.attemptsMax
         if step.isForward, isLast, problem == nil { problem = failure.message }
     }

@@ -20,10 +20,10 @@ struct StandaloneWork {
     private(set) var nextWake: Moment?
     var outputs: [Work.Output] = []
 
-    /// The containers with a step that is being repeated, and the causes.
+    /// The containers that repeat a step or wait at their gate, and why.
     var retries: [(task: TaskID, text: String)] {
         runs.compactMap { id, run in
-            run.attempts.cause.map { (id, "container \(run.task.container.prefix(12)): \($0)") }
+            run.obstacle.map { (id, "container \(run.task.container.prefix(12)): \($0)") }
         }
     }
 

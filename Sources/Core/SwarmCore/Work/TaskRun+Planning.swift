@@ -13,15 +13,13 @@ extension TaskRun {
             hold(container)
             return nil
         }
-        if network.isUnseen || container.isUnseen {
-            return .look(
-                network: network.id ?? Work.networkContainerName(of: id),
-                container: container.id ?? name
-            )
-        }
+        if container.isUnseen || pause.isUnseen { return look }
         if end == nil { judge() }
-        return end == nil ? stepForward() : stepToEnd(at: now, rules, isLeaving: isLeaving)
+        return end == nil
+            ? stepForward(at: now, rules) : stepToEnd(at: now, rules, isLeaving: isLeaving)
     }
+
+    private var look: Work.Step { .look(container: container.id ?? name, pause: pause.id) }
 
     /// Reports the place of a container outside of services, which its user starts and ends.
     private mutating func hold(_ container: String) {
@@ -34,6 +32,9 @@ extension TaskRun {
     }
 
     // MARK: How a task ends
+
+    /// The exit codes of a gate whose system call was refused, and of one that seccomp has killed.
+    private static let gateFaults: [Int32] = [125, 159]
 
     /// Decides whether the task has ended or must end.
     private mutating func judge() {
@@ -49,16 +50,23 @@ extension TaskRun {
         case .there(let sight):
             switch sight.state {
             case .exited(0, _): endAsComplete()
+            case .exited(let code, _)
+            where process.isReleased == .no && Self.gateFaults.contains(code):
+                fail(
+                    "starting container failed: it cannot wait for its networks (exit code \(code)); "
+                        + "allow Unix sockets in its seccomp or AppArmor profile"
+                )
             case .exited(let code, let cause):
                 let suffix = cause.isEmpty ? "" : ": \(cause)"
                 fail("task: non-zero exit (\(code))" + suffix, hasRun: true)
-            case .running(_, .unhealthy): fail("unhealthy container", hasRun: true)
-            case .running, .created:
-                if network.sight?.isRunning != true { fail("the task's pause container exited") }
+            case .running(let pid, _) where ![nil, 0, pid].contains(status.container?.pid):
+                fail("the container was restarted", hasRun: true)
+            case .running(_, .unhealthy) where process.isReleased == .yes:
+                fail("unhealthy container", hasRun: true)
+            case .running, .created: break
             }
         case .none where status.state >= .starting: fail("No such container: \(name ?? "")")
-        case .none:
-            if case .exited? = network.sight?.state { fail("the task's pause container exited") }
+        case .none: break
         case .unseen: preconditionFailure("task \(id) is judged by containers that were not seen")
         }
     }
@@ -85,28 +93,44 @@ extension TaskRun {
 
     // MARK: The way to a running task
 
-    private mutating func stepForward() -> Work.Step? {
+    private mutating func stepForward(at now: Moment, _ rules: Work.Rules) -> Work.Step? {
         enter(.preparing, "preparing")
+        if let step = stepWithoutPause() { return step }
         if container == .none, !files.isPulled { return .pull }
-        guard let holder = network.sight, let pid = holder.pid else {
-            return .createNetworkContainer
-        }
-        if ties.wired != .yes { return .wire(pid: pid) }
-        if ties.served != .yes { return .serve(pid: pid) }
         files.areStored = true
-        guard let sight = container.sight else { return .create(networkContainer: holder.id) }
+        guard let sight = container.sight else { return .create }
         show(sight)
-        guard case .running(_, let health) = sight.state else {
+        guard case .running(let pid, let health) = sight.state else {
             enter(.ready, "prepared")
+            // Health checks would run while it waits at its gate.
             guard let task, task.desired >= .running else { return nil }
             enter(.starting, "starting")
             return .start(container: sight.id)
         }
         enter(.starting, "starting")
+        if let step = stepToConnect(pause.sight?.pid ?? pid) { return step }
+        if process.isReleased != .yes {
+            return .release(container: sight.id, pid: pid, isClosed: process.isReleased == .no)
+        }
         if health == .starting { return nil }
+        if health == .outdated {
+            container = .unseen(id: sight.id)
+            attempts.notBefore = now.advanced(milliseconds: rules.healthMilliseconds)
+            return look
+        }
         if ties.announced != .yes { return .announce }
         enter(.running, "started")
         return nil
+    }
+
+    private mutating func stepToConnect(_ pid: Int32) -> Work.Step? {
+        // The resolver and the names have ended with the earlier process.
+        if let holder = process.holder, holder != pid {
+            ties = Ties(wired: .maybe, served: .maybe, announced: .maybe)
+        }
+        process.holder = pid
+        if ties.wired != .yes { return .wire(pid: pid) }
+        return ties.served == .yes ? nil : .serve(pid: pid)
     }
 
     private mutating func show(_ sight: ContainerSight) {
@@ -126,7 +150,8 @@ extension TaskRun {
     ) -> Work.Step? {
         if ties.announced != .no { return .drain }
         if let sight = container.sight, sight.isRunning {
-            let grace = isLeaving ? 0 : graceSeconds ?? rules.graceSeconds
+            let grace =
+                isLeaving || process.isReleased == .no ? 0 : graceSeconds ?? rules.graceSeconds
             return .stop(container: sight.id, graceSeconds: grace)
         }
         if let sight = container.sight { show(sight) }
@@ -135,7 +160,7 @@ extension TaskRun {
         let isTied = ties != Ties()
         if isTied, now < limit { return .unwire }
         if let end, end.state > status.state { status = end }
-        if let id = network.id { return .removeNetworkContainer(id) }
+        if let id = pause.id { return .removePause(id) }
         if isTied { return .unwire }
         guard let id = container.id else { return files.areStored ? .removeFiles : nil }
         files.areStored = true

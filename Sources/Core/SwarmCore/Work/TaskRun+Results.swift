@@ -14,26 +14,22 @@ extension TaskRun {
             return
         }
         switch (running.step, end) {
-        case (.look, .saw(let network, let container)):
-            self.network = network.map { .there($0) } ?? .none
-            self.container = container.map { .there($0) } ?? .none
+        case (.look, .saw(let container, let pause)):
+            (self.container, self.pause) = (Known(container), Known(pause))
         case (.wire, .wired(let ports)):
             ties.wired = .yes
             reporting.note.ports = ports
-        case (.createNetworkContainer, .container(let sight)):
-            network = sight.map { .there($0) } ?? .none
-            // Interfaces and resolver of an earlier network container ended with it.
-            if ties.wired == .yes { ties.wired = .maybe }
-            if ties.served == .yes { ties.served = .maybe }
-        case (.create, .container(let sight)), (.start, .container(let sight)),
-            (.stop, .container(let sight)):
-            container = sight.map { .there($0) } ?? .none
-        case (.removeNetworkContainer, _): network = .none
+        case (.start, .gated(let sight)): (container, process.isReleased) = (Known(sight), .no)
+        case (.start, .container(let sight)), (.release, .container(let sight)):
+            (container, process.isReleased) = (Known(sight), .yes)
+        case (.create, .container(let sight)), (.stop, .container(let sight)):
+            container = Known(sight)
+        case (.removePause, _): pause = .none
         case (.removeContainer, _): (container, files.areStored) = (.none, false)
         case (.removeFiles, _): files.areStored = false
         default: tie(running.step)
         }
-        if running.isDoubtful, running.step.mayBeOutdated { doubt(running.step) }
+        if running.isDoubtful, running.step.mayBeOutdated, end != .done { doubt(running.step) }
         if case .look = running.step {
             // A look says nothing about the step that failed before it.
             attempts.failedLooks = 0
@@ -42,6 +38,8 @@ extension TaskRun {
         }
         attempts = Attempts()
         reporting.note.retry = ""
+        // It said why the container was waiting.
+        if case .release = running.step, status.state == .starting { status.error = "" }
         if running.step == .drain, container.sight?.isRunning == true {
             attempts.notBefore = now.advanced(milliseconds: rules.drainMilliseconds)
             attempts.drainedAt = now
@@ -54,6 +52,7 @@ extension TaskRun {
         case .pull: files.isPulled = true
         case .wire: ties.wired = .yes
         case .serve: ties.served = .yes
+        case .release: process.isReleased = .yes
         case .announce: ties.announced = .yes
         case .drain: ties.announced = .no
         case .unwire: ties = Ties()
@@ -93,6 +92,7 @@ extension TaskRun {
         switch step {
         case .wire: ties.wired = .maybe
         case .serve: ties.served = .maybe
+        case .release: process.isReleased = .maybe
         case .announce: ties.announced = .maybe
         case .pull, .drain, .unwire, .removeFiles: break
         default: doubt(step)
@@ -103,10 +103,11 @@ extension TaskRun {
     private mutating func doubt(_ step: Work.Step) {
         switch step {
         case .look:
-            network = .unseen(id: network.id)
             container = .unseen(id: container.id)
-        case .createNetworkContainer, .removeNetworkContainer: network = .unseen(id: network.id)
-        case .create, .start, .stop, .removeContainer: container = .unseen(id: container.id)
+            if pause != .none { pause = .unseen(id: pause.id) }
+        case .removePause: pause = .unseen(id: pause.id)
+        case .create, .start, .release, .stop, .removeContainer:
+            container = .unseen(id: container.id)
         case .pull, .wire, .serve, .announce, .drain, .unwire, .removeFiles: break
         }
     }
@@ -118,7 +119,7 @@ extension TaskRun {
         at now: Moment,
         _ rules: Work.Rules
     ) {
-        isParked = false
+        files.isParked = false
         if running == nil, self.end == nil { finish(pull, end, at: now, rules) }
     }
 
@@ -126,7 +127,7 @@ extension TaskRun {
     mutating func see(_ container: Work.ListedContainer, _ state: ContainerSight.State?) {
         let sight = state.map { Known.there(ContainerSight(id: container.id, state: $0)) } ?? .none
         switch container.role {
-        case .network where network.id == container.id: network = sight
+        case .pause where pause.id == container.id: pause = sight
         case .task where self.container.id == container.id: self.container = sight
         default: return
         }
@@ -137,9 +138,9 @@ extension TaskRun {
     mutating func review(_ survey: ContainerSurvey) -> Bool {
         // The step may have changed them; the next survey finds what remains.
         guard running == nil else { return false }
-        if survey.contradicts(network) { network = .unseen(id: network.id) }
+        if survey.contradicts(pause) { pause = .unseen(id: pause.id) }
         if survey.contradicts(container) { container = .unseen(id: container.id) }
-        return network.isUnseen || container.isUnseen
+        return pause.isUnseen || container.isUnseen
     }
 }
 
@@ -147,7 +148,7 @@ extension Work.Step {
     /// SwarmKit's words where it has some.
     fileprivate var errorPrefix: String {
         switch self {
-        case .start: "starting container failed: "
+        case .start, .release: "starting container failed: "
         case .wire: "connecting the task's networks failed: "
         case .serve: "starting the task's resolver failed: "
         case .announce: "announcing the task's names failed: "
@@ -160,20 +161,20 @@ extension Work.Step {
         switch self {
         case .look: "inspecting the container failed: "
         case .pull: "pulling the image failed: "
-        case .createNetworkContainer, .create: "creating the container failed: "
+        case .create: "creating the container failed: "
         case .drain: "withdrawing the names failed: "
         case .stop: "stopping the container failed: "
         case .unwire: "disconnecting the networks failed: "
-        case .removeNetworkContainer, .removeContainer: "removing the container failed: "
+        case .removePause, .removeContainer: "removing the container failed: "
         case .removeFiles: "removing the secrets failed: "
-        case .start, .wire, .serve, .announce: errorPrefix
+        case .start, .wire, .serve, .release, .announce: errorPrefix
         }
     }
 
     /// Whether the result may be older than an event that came meanwhile.
     fileprivate var mayBeOutdated: Bool {
         switch self {
-        case .look, .createNetworkContainer, .create, .start: true
+        case .look, .create, .start, .release: true
         default: false
         }
     }

@@ -9,6 +9,8 @@ struct TaskRun {
         case none
         case there(ContainerSight)
 
+        init(_ sight: ContainerSight?) { self = sight.map { .there($0) } ?? .none }
+
         var sight: ContainerSight? {
             if case .there(let sight) = self { sight } else { nil }
         }
@@ -39,9 +41,19 @@ struct TaskRun {
         var announced = Tie.no
     }
 
+    /// The container's first process.
+    struct Process {
+        /// Whether it has passed its gate, or has none.
+        var isReleased = Tie.maybe
+        /// The process whose namespace has the interfaces and the resolver.
+        var holder: Int32?
+    }
+
     /// What the node has on disk for the task's container.
     struct Files {
         var isPulled = false
+        /// Whether another task pulls the image for this one too.
+        var isParked = false
         /// Whether its secrets and configs may have a directory.
         var areStored = false
     }
@@ -83,8 +95,9 @@ struct TaskRun {
     var task: SwarmTask?
     /// What this node reports of the task.
     var status: TaskStatus
-    var network = Known.none
     var container = Known.none
+    var pause = Known.none
+    var process = Process()
     var ties = Ties()
     var files = Files()
     /// The task's last status, reported once its interfaces are gone.
@@ -92,8 +105,6 @@ struct TaskRun {
     /// Set once the container has stopped: then the end is reported in any case.
     var endLimit: Moment?
     var running: Running?
-    /// Whether another task pulls the image for this one too.
-    var isParked = false
     var attempts = Attempts()
     var reporting = Reporting()
     /// The name of the task's container.
@@ -112,6 +123,7 @@ struct TaskRun {
         graceSeconds = grace.map { max($0.components.seconds, 0) }
         status = task?.status ?? TaskStatus()
         reporting.note.ports = status.ports
+        if status.state == .running { process.isReleased = .yes }
         if status.state.isTerminal {
             end = status
         } else if isOld, !isAttachment {
@@ -128,11 +140,29 @@ struct TaskRun {
 
     /// Whether nothing of a deleted task is left.
     var isOver: Bool {
-        task == nil && running == nil && network == .none && container == .none && ties == Ties()
+        task == nil && running == nil && pause == .none && container == .none && ties == Ties()
             && !files.areStored
     }
 
     var spec: ContainerSpec? { task?.template.value.spec.container }
+
+    /// The task for a step; managers may not know its container yet.
+    var current: SwarmTask? {
+        guard var task else { return nil }
+        task.status.container = status.container
+        addPauseHostname(to: &task)
+        return task
+    }
+
+    /// Whether its container runs, but not its program.
+    var isAtGate: Bool {
+        end == nil && process.isReleased != .yes && container.sight?.isRunning == true
+    }
+
+    /// What the task is held up by; nil if by nothing.
+    var obstacle: String? {
+        attempts.cause ?? (isAtGate ? "its container waits for its networks" : nil)
+    }
 
     /// Moves to a later state, whose message replaces the earlier one's message and error.
     mutating func enter(_ state: TaskState, _ message: String) {

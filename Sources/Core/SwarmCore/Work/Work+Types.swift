@@ -19,7 +19,7 @@ extension Work {
         case ended(StepID, StepEnd)
         /// An event: the new state of a container; nil if it was removed.
         case seen(ListedContainer, ContainerSight.State?)
-        /// An event: a container was created.
+        /// An event: a container was created or started.
         case appeared(ListedContainer)
         /// Other nodes send no new connections to this one's tasks, until false.
         case isolated(Bool)
@@ -44,7 +44,7 @@ extension Work {
         case list(UInt64)
         /// List all containers with their conditions; a failure needs no answer.
         case survey
-        /// The task is nil once managers have deleted it.
+        /// The task names its container, and is nil once managers have deleted it.
         case begin(StepID, Step, SwarmTask?)
         /// End a step early; its result does not matter.
         case cancel(StepID)

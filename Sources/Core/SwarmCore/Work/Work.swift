@@ -4,11 +4,13 @@ import HeapModule
 
 /// The tasks of one node: each task's next step, retries, and reports to managers.
 ///
-///     pull → network container → wire → serve → create ─ ready ─ start → healthy → announce
-///       │            │             │       │       │               │                  │
-///       └────────────┴── ended, failed, or to be stopped ──────────┴───── running ────┘
-///                                       ▼
-///        drain → stop → unwire ─ reported → remove network container → remove container
+///     pull → create ─ ready ─ start → wire → serve → release → healthy → announce
+///       │      │        │       │                       │                   │
+///       └──────┴── ended, failed, or to be stopped ─────┴────── running ────┘
+///                               ▼
+///            drain → stop → unwire ─ reported → remove container
+///
+/// Between `start` and `release`, the container's first process is the gate, which only waits.
 ///
 /// The next step follows from what is known of the task's containers, never from a remembered
 /// position. After a restart of the daemon or of the engine, or after a step with an unknown
@@ -26,8 +28,6 @@ import HeapModule
 /// The driver carries out steps and passes on each result. It has no rules of its own, and this
 /// engine has no clock and no connection.
 package struct Work: ~Copyable, Engine {
-    private static let pausePrefix = "waggle-net-"
-
     private let rules: Rules
     private var runs: [TaskID: TaskRun] = [:]
     private var reports = ReportQueue()
@@ -85,15 +85,6 @@ package struct Work: ~Copyable, Engine {
         self.rules = rules
     }
 
-    /// The name of the container that holds a task's network namespace.
-    package static func networkContainerName(of task: TaskID) -> String { "\(pausePrefix)\(task)" }
-
-    /// The task of a pause container with that name.
-    package static func task(ofNetworkContainer name: String) -> TaskID? {
-        let name = name.drop { $0 == "/" }
-        return name.hasPrefix(pausePrefix) ? TaskID(name.dropFirst(pausePrefix.count)) : nil
-    }
-
     /// Whether nothing of any task is left; false while the engine is away.
     package var isEmpty: Bool {
         if case .here = link { runs.isEmpty } else { false }
@@ -102,12 +93,12 @@ package struct Work: ~Copyable, Engine {
     /// The status of a task as this node knows it.
     package func status(of task: TaskID) -> TaskStatus? { runs[task]?.status }
 
-    /// The tasks and standalone containers with a step that is being repeated, and the causes.
+    /// The tasks and standalone containers that repeat a step or wait at their gate, and why.
     package var retries: [(task: TaskID, text: String)] {
         guard case .here = link else { return [] }
         // Unordered: the result is sorted.
-        let failing = runs.values.filter { $0.attempts.cause != nil }.sorted { $0.id < $1.id }
-        return failing.map { ($0.id, "task \($0.name ?? "\($0.id)"): \($0.attempts.cause ?? "")") }
+        let failing = runs.values.filter { $0.obstacle != nil }.sorted { $0.id < $1.id }
+        return failing.map { ($0.id, "task \($0.name ?? "\($0.id)"): \($0.obstacle ?? "")") }
             + standalone.retries
     }
 
@@ -215,7 +206,7 @@ package struct Work: ~Copyable, Engine {
                 // The engine may have listed its containers before.
                 var run = TaskRun(task.id, task, isOld: true)
                 if let found = runs[task.id] {
-                    run.network = found.network
+                    run.pause = found.pause
                     run.container = found.container
                 }
                 runs[task.id] = run
@@ -247,7 +238,7 @@ package struct Work: ~Copyable, Engine {
         // Managers may have lost a report.
         if run.status.state > task.observed, !run.reporting.isSent { reports.add(&run) }
         runs[task.id] = run
-        explain(task.id, problem, at: now)
+        if problem != "" { explain(task.id, problem, at: now) }
         if !run.isWanted { interrupt(task.id) }
         if isNews { changed.append(task.id) }
     }
@@ -286,8 +277,8 @@ package struct Work: ~Copyable, Engine {
 
     /// Shows at a task that has not started why it waits.
     private mutating func explain(_ id: TaskID, _ problem: String, at now: Moment) {
-        guard var run = runs[id], run.isWanted, run.end == nil, run.status.state < .starting,
-            run.status.error != problem
+        guard var run = runs[id], run.isWanted, run.end == nil,
+            run.status.state < .starting || run.isAtGate, run.status.error != problem
         else { return }
         run.status.error = problem
         run.reporting.since = now
@@ -310,7 +301,7 @@ package struct Work: ~Copyable, Engine {
         guard case .listing(let early) = link else { return }
         link = .here(nextSurvey: now.advanced(milliseconds: rules.surveyMilliseconds))
         for id in runs.keys.sorted() {
-            runs[id]?.network = .none
+            runs[id]?.pause = .none
             runs[id]?.container = .none
             changed.append(id)
         }
@@ -324,7 +315,7 @@ package struct Work: ~Copyable, Engine {
         for id in runs.keys.sorted() where runs[id]?.review(survey) == true { changed.append(id) }
         for container in survey.own {
             let run = runs[container.task]
-            let known = container.role == .network ? run?.network : run?.container
+            let known = container.role == .pause ? run?.pause : run?.container
             if run?.running == nil, known?.id == nil { find(container) }
         }
     }
@@ -333,20 +324,22 @@ package struct Work: ~Copyable, Engine {
         let id = container.task
         var run = runs[id] ?? TaskRun(id, nil, isOld: true)
         switch container.role {
-        case .network: run.network = .unseen(id: container.id)
+        case .pause: run.pause = .unseen(id: container.id)
         case .task: run.container = .unseen(id: container.id)
         }
         runs[id] = run
         changed.append(id)
     }
 
-    /// Takes over a container that a step has created after it was given up.
+    /// Takes over a container that a step has created after it was given up, or that somebody has
+    /// started again.
     private mutating func notice(_ container: ListedContainer) {
         if case .listing(let early) = link { link = .listing(early: early + [container]) }
         guard case .here = link else { return }
         if let run = runs[container.task] {
-            let known = container.role == .network ? run.network : run.container
-            if known.id == container.id || run.running?.step.isCreating == true { return }
+            let known = container.role == .pause ? run.pause : run.container
+            if run.running?.step == .create { return }
+            if known.id == container.id, known.sight?.hasExited != true { return }
         }
         find(container)
     }
@@ -374,7 +367,7 @@ package struct Work: ~Copyable, Engine {
         if step == nil { run.attempts.cause = nil }
         runs[id] = run.isOver ? nil : run
         if run.isOver, let returned = run.reporting.returned { take(returned, at: now) }
-        guard let step, !run.isParked || !step.isForward else { return }
+        guard let step, !run.files.isParked || !step.isForward else { return }
         if now < run.attempts.notBefore {
             timers.insert(Timer(moment: run.attempts.notBefore, task: id))
         } else {
@@ -387,7 +380,7 @@ package struct Work: ~Copyable, Engine {
         let pull = step == .pull ? run.pullKey : nil
         if let pull, pulls[pull] != nil {
             pulls[pull]?.append(id)
-            runs[id]?.isParked = true
+            runs[id]?.files.isParked = true
             return
         }
         let service = run.task?.service ?? .none
@@ -408,7 +401,7 @@ package struct Work: ~Copyable, Engine {
             pull: pull
         )
         timers.insert(Timer(moment: limit, task: id))
-        outputs.append(.begin(StepID(task: id, number: steps.number), step, run.task))
+        outputs.append(.begin(StepID(task: id, number: steps.number), step, run.current))
     }
 
     private mutating func finish(_ id: StepID, _ end: StepEnd, at now: Moment) {
@@ -459,7 +452,7 @@ package struct Work: ~Copyable, Engine {
         changed.append(id)
         guard let pull = running.pull else { return }
         for other in pulls.removeValue(forKey: pull) ?? [] {
-            runs[other]?.isParked = false
+            runs[other]?.files.isParked = false
             changed.append(other)
         }
     }

@@ -27,6 +27,8 @@ extension Work {
         package var pullMilliseconds: UInt64 = 3_600_000
         /// Time between two surveys, so that an exit whose event was lost is noticed within 30 s.
         package var surveyMilliseconds: UInt64 = 20_000
+        /// Time between two looks at a container whose health is outdated; no event ends that.
+        package var healthMilliseconds: UInt64 = 1_000
         /// SwarmKit's default.
         package var graceSeconds: Int64 = 10
         /// Time for managers to apply a report, before it is repeated.

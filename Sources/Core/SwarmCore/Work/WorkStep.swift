@@ -3,22 +3,25 @@ import Base
 extension Work {
     /// One action for one task, which the driver carries out.
     package enum Step: Hashable, Sendable {
-        /// Find out whether the task's two containers exist, and their states.
+        /// Find out whether the task's container and its `PauseContainer` exist, and their states.
         ///
         /// The names are ids where these are known.
-        case look(network: String, container: String?)
+        case look(container: String?, pause: String?)
         /// Pull the image, unless it is there under its digest; one that is there is also used if
         /// its pull fails.
         case pull
-        /// Create and start the container that holds the task's network namespace.
-        case createNetworkContainer
-        /// Give the namespace its interfaces and routes, or complete them.
+        /// Create the task's container; find it if it is there already.
+        case create
+        /// Start the container, which then waits at its gate unless it is on the host's network.
+        case start(container: String)
+        /// Give the namespace of a process its interfaces and routes, or complete them.
         case wire(pid: Int32)
         /// Answer the namespace's DNS questions.
         case serve(pid: Int32)
-        /// Create the task's container inside the namespace; find it if it is there already.
-        case create(networkContainer: String)
-        case start(container: String)
+        /// Open the gate, so that the container's program starts.
+        ///
+        /// Unless it `isClosed` for certain, a container that does not wait has passed it before.
+        case release(container: String, pid: Int32, isClosed: Bool)
         /// Give the task's names to others.
         case announce
         /// Take the task's names back, so that new connections go elsewhere.
@@ -27,8 +30,8 @@ extension Work {
         case stop(container: String, graceSeconds: Int64)
         /// Remove the interfaces, routes and resolver.
         case unwire
-        /// Kill and remove the container that holds the namespace.
-        case removeNetworkContainer(String)
+        /// Kill and remove a `PauseContainer`.
+        case removePause(String)
         case removeContainer(String)
         /// Remove the secrets and configs of a task that has no container.
         case removeFiles
@@ -44,11 +47,13 @@ extension Work {
     package enum StepEnd: Hashable, Sendable {
         case done
         /// The result of `look`; nil for a container that does not exist.
-        case saw(network: ContainerSight?, container: ContainerSight?)
+        case saw(container: ContainerSight?, pause: ContainerSight?)
         /// The task is connected; these ports of the node lead to it.
         case wired([PortConfig])
         /// The state after a step on a container; nil if it does not exist.
         case container(ContainerSight?)
+        /// The state of a container that was started, and has a gate.
+        case gated(ContainerSight?)
         case failed(Failure)
     }
 
@@ -75,10 +80,10 @@ extension Work {
         }
     }
 
-    /// Which of a task's two containers.
+    /// Whether a container is the task's own, or its `PauseContainer`.
     package enum Role: Hashable, Sendable {
-        case network
         case task
+        case pause
     }
 
     /// A container with the label of a task, from a list of all containers.
@@ -103,6 +108,8 @@ package struct ContainerSight: Hashable, Sendable {
         case starting
         case healthy
         case unhealthy
+        /// The engine's result comes from checks that ran before the container's program.
+        case outdated
     }
 
     package enum State: Hashable, Sendable {
@@ -115,7 +122,7 @@ package struct ContainerSight: Hashable, Sendable {
 
     package var id: String
     package var state: State
-    /// Whether its restart policy has failed to start it, since its pause container was stopped.
+    /// Whether its restart policy has failed to start it, since its `PauseContainer` was stopped.
     package var isDue = false
 
     package init(id: String, state: State) {
@@ -128,6 +135,7 @@ package struct ContainerSight: Hashable, Sendable {
     }
 
     var isRunning: Bool { pid != nil }
+    var hasExited: Bool { if case .exited = state { true } else { false } }
 }
 
 extension Work.Step {
@@ -142,15 +150,7 @@ extension Work.Step {
     /// Whether the step only concerns the node's own network and names.
     var isLocal: Bool {
         switch self {
-        case .wire, .serve, .announce, .drain, .unwire, .removeFiles: true
-        default: false
-        }
-    }
-
-    /// Whether the step creates a container, of which an event tells too.
-    var isCreating: Bool {
-        switch self {
-        case .createNetworkContainer, .create: true
+        case .wire, .serve, .release, .announce, .drain, .unwire, .removeFiles: true
         default: false
         }
     }
@@ -158,9 +158,8 @@ extension Work.Step {
     /// Whether the step brings the task nearer to running.
     var isForward: Bool {
         switch self {
-        case .pull, .createNetworkContainer, .wire, .serve, .create, .start, .announce: true
-        case .look, .drain, .stop, .unwire, .removeNetworkContainer, .removeContainer, .removeFiles:
-            false
+        case .pull, .create, .start, .wire, .serve, .release, .announce: true
+        case .look, .drain, .stop, .unwire, .removePause, .removeContainer, .removeFiles: false
         }
     }
 }

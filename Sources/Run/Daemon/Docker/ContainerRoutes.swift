@@ -29,7 +29,7 @@ final class ContainerRoutes: Sendable {
         _ input: APIInput,
         _ proxy: EngineProxy
     ) async throws(DockerFault) -> APIAnswer {
-        let request = try adjusted(original)
+        let request = try await adjusted(original, proxy)
         let docker = try DockerRequest(request)
         let older = try OlderEngineRequest(docker, engine: proxy.versions.upperBound)
         var reply: DockerReply?
@@ -61,12 +61,28 @@ final class ContainerRoutes: Sendable {
     }
 
     /// The request with the names that the engine has for containers, and with Waggle's socket.
-    private func adjusted(_ request: APIRequest) throws(DockerFault) -> APIRequest {
+    private func adjusted(
+        _ request: APIRequest,
+        _ proxy: EngineProxy
+    ) async throws(DockerFault) -> APIRequest {
         let docker = try DockerRequest(request)
         var request = request
         if let body = Self.creation(docker) {
-            let new = swarm.host.around.socket.rewrite(swarm.containers.resolving(in: body))
+            var new = swarm.host.around.socket.rewrite(swarm.containers.resolving(in: body))
+            for entry in (new["HostConfig"]?["VolumesFrom"]).texts {
+                guard let other = await proxy.inspect(String(entry.prefix { $0 != ":" })),
+                    let label = GateLabel(of: other)
+                else { continue }
+                new["HostConfig"] = label.sharing(other, as: entry, with: new["HostConfig"] ?? [:])
+            }
             if new != body { request.body = new.bytes }
+        } else if docker.path == ["commit"],
+            let name = request.query.first(where: { $0.name == "container" }),
+            let container = await proxy.inspect(name.value), let label = GateLabel(of: container)
+        {
+            request.query =
+                label.commitChanges(of: container).map { .init("changes", $0) } + request.query
+            request.sentTarget = nil
         } else if docker.path.first == "containers", docker.path.count > 1 {
             switch swarm.containers.resolve(docker.path[1]) {
             case .unchanged: break
@@ -97,11 +113,14 @@ final class ContainerRoutes: Sendable {
         case ("POST", "containers", 2, "create"):
             guard let body = Self.creation(docker) else { return nil }
             return try await standalone?.create(body, request)
-        case ("POST", "containers", 3, let action)
-        where ["start", "restart", "stop", "rename"].contains(action):
-            return try await standalone?.change(action, name, request)
-        case ("DELETE", "containers", 2, _):
-            return try await standalone?.change("remove", name, request)
+        case ("POST", "containers", 3, "start"), ("POST", "containers", 3, "restart"):
+            guard let container = await proxy.inspect(name) else { return nil }
+            if let reply = try await standalone?.start(container, request) { return reply }
+            return try await start(container, request, proxy)
+        case ("POST", "containers", 3, "stop"), ("DELETE", "containers", 2, _):
+            return await standalone?.change(name, request, isRenaming: false)
+        case ("POST", "containers", 3, "rename"):
+            return await standalone?.change(name, request, isRenaming: true)
         case ("POST", "networks", 3, let action) where ["connect", "disconnect"].contains(action):
             guard var body = try? JSONValue(parsing: docker.body, limits: .request) else {
                 return nil
@@ -114,6 +133,34 @@ final class ContainerRoutes: Sendable {
             return try await standalone?.connect(name, body, isConnecting: action == "connect")
         default: return nil
         }
+    }
+
+    /// `docker start` and `docker restart` of a container that nobody would let through its gate again.
+    private func start(
+        _ container: JSONValue,
+        _ request: APIRequest,
+        _ proxy: EngineProxy
+    ) async throws(DockerFault) -> DockerReply? {
+        let isRunning = container["State"]?["Running"] == true
+        if isRunning, request.path.last == "start" { return nil }
+        guard swarm.containers.isTask(container) else {
+            guard let network = GateLabel(of: container)?.network else { return nil }
+            throw DockerFault(
+                404,
+                "network \(network.isEmpty ? "of the task" : network) not found: this node is locked, "
+                    + "or has left the swarm in which the container was created"
+            )
+        }
+        guard isRunning else {
+            throw DockerFault(
+                409,
+                "a task is started only once; use \"docker service update --force\""
+            )
+        }
+        // Its service replaces the task.
+        var request = request
+        (request.path, request.sentTarget) = (request.path.dropLast() + ["stop"], nil)
+        return await proxy.send(request)
     }
 
     // MARK: Descriptions
@@ -132,8 +179,7 @@ final class ContainerRoutes: Sendable {
         let containers = swarm.containers
         var pauses: [JSONValue] = []
         if listed.contains(where: { containers.pause(of: $0) != nil }) {
-            pauses = await proxy.containers(labelled: ContainerLabel.standalone)
-            pauses += await proxy.containers(labelled: ContainerLabel.network)
+            pauses = await proxy.pauses()
         }
         var ports: [String: [String]] = [:]
         for image in Set(listed.filter(containers.knows).compactMap { $0["ImageID"]?.stringValue })
@@ -177,7 +223,7 @@ final class ContainerRoutes: Sendable {
         guard var usage = reply.json, let all = usage["Containers"]?.arrayValue else {
             return reply
         }
-        usage["Containers"] = .array(all.filter { !LocalContainers.isPause($0) })
+        usage["Containers"] = .array(all.compactMap(LocalContainers.describe(used:)))
         return .json(usage)
     }
 

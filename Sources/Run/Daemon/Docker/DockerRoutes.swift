@@ -100,9 +100,9 @@ struct DockerRoutes: Sendable {
         case .merge(let merge):
             async let engine = (try? swarm.engineLink.proxy(within: merge.patience))?
                 .reply(to: request, docker, within: merge.patience)
-            if docker.path == ["info"], node.membership != .inactive {
+            if docker.path == ["info"], !node.containers.pauses.isEmpty {
                 async let pauses = (try? swarm.engineLink.proxy(within: merge.patience))?
-                    .containers(labelled: ContainerLabel.network, within: merge.patience)
+                    .pauses(within: merge.patience)
                 let info = merge.reply(await engine, []).json ?? .null
                 return whole(
                     .json(LocalContainers.describe(info: info, without: await pauses ?? []))

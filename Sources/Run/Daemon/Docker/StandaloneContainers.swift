@@ -25,16 +25,14 @@ final class StandaloneContainers: Sendable {
         fileprivate var revision: UInt64 = 0
         fileprivate var generation: UInt64 = 0
         fileprivate var report: StandaloneReport?
-        /// The files that it needs if the engine is podman.
-        fileprivate var files: [ContainerFile] = []
 
         init(_ record: StandaloneContainer) { self.record = record }
     }
 
     private struct Content {
         var entries: [TaskID: Entry] = [:]
-        /// Containers that are being created, whose pause containers have no user yet.
-        var reserved: Set<TaskID> = []
+        /// Why starts have failed whose users still wait; such a container may be gone by then.
+        var failures: [TaskID: String] = [:]
         /// Nil until the engine's containers are known.
         var engine: EngineClient?
     }
@@ -43,6 +41,7 @@ final class StandaloneContainers: Sendable {
     private static let timeout = Duration.seconds(20)
 
     let folders: TaskFolders
+    let gates: Gates
     private let node: RunningNode
     private let folder: SwarmFolder
     private let logger: Logger
@@ -50,7 +49,13 @@ final class StandaloneContainers: Sendable {
     /// What the file has.
     private let stored: Mutex<[StandaloneContainer]>
 
-    init(_ node: RunningNode, _ folder: SwarmFolder, _ folders: TaskFolders, _ logger: Logger) {
+    init(
+        _ node: RunningNode,
+        _ folder: SwarmFolder,
+        _ folders: TaskFolders,
+        _ gates: Gates,
+        _ logger: Logger
+    ) {
         var records: [StandaloneContainer] = []
         do {
             records = try folder.standaloneContainers()
@@ -63,6 +68,7 @@ final class StandaloneContainers: Sendable {
         self.node = node
         self.folder = folder
         self.folders = folders
+        self.gates = gates
         self.logger = logger
         stored = Mutex(records)
         let entries = Dictionary(records.map { ($0.id, Entry($0)) }) { first, _ in first }
@@ -86,11 +92,26 @@ final class StandaloneContainers: Sendable {
         return engine
     }
 
-    /// Keeps the pause container with this id from being removed while `body` creates its user.
-    func reserving<Value>(_ id: TaskID, _ body: () async throws -> Value) async rethrows -> Value {
-        content.change { $0.reserved.insert(id) }
-        defer { content.change { $0.reserved.remove(id) } }
-        return try await body()
+    /// Lets `start` start a container that has its addresses, and returns once its program runs.
+    ///
+    /// `start` returns whether the engine has started it.
+    func starting(_ id: TaskID, _ start: () async -> Bool) async throws {
+        defer {
+            post(id) { $0.holds = max(0, $0.holds - 1) }
+            content.change { $0.failures[id] = nil }
+        }
+        try await change(id) { $0.holds += 1 }
+        content.change { $0.failures[id] = nil }
+        guard await start() else { return }
+        // Its namespace exists only now.
+        try await change(id)
+        if let failure = content.value.failures[id] {
+            throw DockerFault(attaching: networks(of: id), failure)
+        }
+    }
+
+    private func networks(of id: TaskID) -> String {
+        self[id]?.connections.map(\.network).joined(separator: ", ") ?? ""
     }
 
     /// Stores a new container; returns the record of another request that has just added it.
@@ -125,7 +146,7 @@ final class StandaloneContainers: Sendable {
             else { return .none }
             return .some(problem)
         }
-        let networks = self[id]?.connections.map(\.network).joined(separator: ", ") ?? ""
+        let networks = networks(of: id)
         guard let problem = outcome else {
             let why = node.orders.value.trouble ?? "they do not answer"
             throw DockerFault(
@@ -161,28 +182,16 @@ final class StandaloneContainers: Sendable {
 
     // MARK: For `Work`
 
-    /// Removes pause containers without a user, and takes over those of an earlier version.
+    /// Takes up an engine that has just answered.
     func find(in engine: EngineClient) async throws {
-        let filters: JSONValue = ["label": [.string(ContainerLabel.standalone)]]
-        let query = "?all=1&filters=" + EngineClient.escape("\(filters)")
-        let pauses = try await engine.get("/containers/json" + query).arrayValue ?? []
-        var all: [JSONValue]?
-        for pause in pauses {
-            guard
-                let id = pause["Names"].texts.lazy.compactMap(Work.task(ofNetworkContainer:)).first,
-                let container = pause["Id"]?.stringValue, self[id] == nil,
-                !content.value.reserved.contains(id)
-            else { continue }
-            if all == nil { all = try await engine.get("/containers/json?all=1").arrayValue }
-            let user = all?.first {
-                $0["HostConfig"]?["NetworkMode"] == .string("container:\(container)")
-            }
-            if let user = user?["Id"]?.stringValue {
-                let record = ContainerNamespace(pause).migrated(user, id: id)
-                content.change { $0.entries[id] = record.map(Entry.init) }
-            } else {
-                // The next connection to the engine tries again.
-                try? await engine.delete("/containers/\(container)?force=1")
+        for record in try await PauseContainer.records(in: engine, isKnown: { self[$0] != nil }) {
+            content.change { $0.entries[record.id] = Entry(record) }
+        }
+        if byContainer.values.contains(where: \.hasGate) {
+            do {
+                try await gates.renew(for: engine)
+            } catch {
+                logger.warning("cannot write the gate", metadata: ["why": "\(error)"])
             }
         }
         await saveOrWarn()
@@ -191,10 +200,15 @@ final class StandaloneContainers: Sendable {
 
     /// Asks the engine what a container needs, and chooses its ports.
     ///
-    /// `published`: the ports that it has, which stay.
-    func prepare(_ id: TaskID, _ published: [NodePort: UInt16], _ plane: DataPlane) async throws {
+    /// `published`: the ports that it has, which stay. Returns the files that need its names.
+    func prepare(
+        _ id: TaskID,
+        _ pid: Int32,
+        _ published: [NodePort: UInt16],
+        _ plane: DataPlane
+    ) async throws -> NameFiles.Paths? {
         guard let entry = content.value.entries[id], let engine = content.value.engine else {
-            return
+            return nil
         }
         let container = try await engine.get("/containers/\(entry.record.container)/json")
         var owner = container
@@ -216,11 +230,17 @@ final class StandaloneContainers: Sendable {
             guard var entry = content.entries[id] else { return }
             entry.record.setup = setup
             entry.record.nameNetworks(by: assignment)
-            let needsFiles = engine.isPodman && entry.record.pause != nil
-            entry.files = needsFiles ? Podman.files(like: namespace.settings) : []
             content.entries[id] = entry
         }
         try await save()
+        if engine.isPodman, entry.record.isManaged {
+            // Its files may have the addresses of an earlier run.
+            try await gates.names.write(for: id, like: namespace.settings, engine)
+            return gates.names.paths(of: id)
+        }
+        return entry.record.hasGate
+            ? NameFiles.Paths(of: container, by: engine)
+            : NameFiles.Paths(in: pid, setsResolver: PauseContainer.isOne(pid))
     }
 
     private static func port(
@@ -245,19 +265,19 @@ final class StandaloneContainers: Sendable {
         )
     }
 
-    func podmanFiles(of id: TaskID) -> [ContainerFile] { content.value.entries[id]?.files ?? [] }
-
     func note(_ report: StandaloneReport, of id: TaskID) {
         if case .settled(_, let problem?) = report, let record = self[id] {
             logger.warning(
                 "cannot connect a container to the swarm's networks",
                 metadata: ["container": "\(record.container.prefix(12))", "why": "\(problem)"]
             )
+            content.change { if $0.entries[id]?.holds ?? 0 > 0 { $0.failures[id] = problem } }
         }
         guard report == .removed else { return content.change { $0.entries[id]?.report = report } }
         content.change { $0.entries[id] = nil }
         // A later start of the daemon removes what is left.
         try? folders.remove(id)
+        try? gates.names.remove(id)
         Task { await saveOrWarn() }
     }
 
@@ -326,7 +346,9 @@ final class StandaloneContainers: Sendable {
 extension DockerFault {
     /// Why a container has no place on networks, in Docker's words.
     fileprivate init(attaching networks: String, _ why: String) {
-        if why.hasSuffix("not found") {
+        if why.hasPrefix(Gates.commandFailure) {
+            self.init(400, why)
+        } else if why.hasSuffix("not found") {
             self.init(404, why)
         } else if why.hasSuffix("not manually attachable") {
             let code = "rpc error: code = PermissionDenied desc = "

@@ -33,110 +33,66 @@ struct StandaloneRoutes: Sendable {
         let engine = try await containers.engine()
         if engine.isPodman, !local.isEmpty { throw Self.podmanRefusal }
         let id = Self.newID()
-        return try await containers.reserving(id) {
-            let pause = try await createPause(wanted, id, engine)
-            var user: String?
-            do {
-                let reply = try await createUser(wanted, id, in: pause, request, engine)
-                user = reply.json?["Id"]?.stringValue
-                var record = StandaloneContainer(id: id, container: user ?? "", pause: pause)
-                (record.mode, record.connections) = (wanted.mode, connections)
-                for network in local { try await join(network, record) }
-                _ = try await containers.add(record)
-                return reply
-            } catch {
-                // The client never learns of these containers.
-                for id in [user, pause].compactMap({ $0 }) {
-                    _ = await proxy.call("DELETE", ["containers", id], [.init("v", "1")])
-                }
-                try? containers.folders.remove(id)
-                throw error
-            }
+        var (request, user): (APIRequest, String?) = (request, nil)
+        do {
+            request.body = try await containers.gates.add(to: body, of: id, isTask: false, engine)
+                .bytes
+            let reply = try await proxy.send(request).checked()
+            user = reply.json?["Id"]?.stringValue
+            var record = StandaloneContainer(id: id, container: user ?? "")
+            (record.hasGate, record.mode, record.connections) = (true, wanted.mode, connections)
+            for network in local { try await join(network, record) }
+            _ = try await containers.add(record)
+            return reply
+        } catch {
+            // The client never learns of this container.
+            if let user { _ = await proxy.call("DELETE", ["containers", user], [.init("v", "1")]) }
+            try? containers.gates.names.remove(id)
+            // `docker run` pulls the image after this answer.
+            guard (error as? EngineFault)?.status == 404 else { throw error }
+            throw DockerFault(404, "No such image: \(body["Image"]?.stringValue ?? "")")
         }
-    }
-
-    private func createPause(
-        _ wanted: StandaloneRequest,
-        _ id: TaskID,
-        _ engine: EngineClient
-    ) async throws -> String {
-        let body = wanted.pause(
-            image: PauseImage.name,
-            program: PauseImage.path,
-            exposed: await engine.exposedPorts(of: wanted.body["Image"]?.stringValue ?? ""),
-            isPodman: engine.isPodman
-        )
-        let created = try await engine.withPauseImage { () throws(EngineFault) in
-            try await engine.post(
-                "/containers/create?name=\(Work.networkContainerName(of: id))",
-                body
-            )
-        }
-        guard let pause = created["Id"]?.stringValue else {
-            throw EngineFault.unreadable("a new container without Id")
-        }
-        return pause
-    }
-
-    private func createUser(
-        _ wanted: StandaloneRequest,
-        _ id: TaskID,
-        in pause: String,
-        _ request: APIRequest,
-        _ engine: EngineClient
-    ) async throws -> DockerReply {
-        var body = wanted.container(in: pause)
-        if engine.isPodman {
-            let files = try containers.folders.write(Podman.files(like: wanted.host), for: id)
-            let binds = wanted.host["Binds"].texts
-            let own = files.filter { file in !binds.contains { $0.contains(":\(file.target)") } }
-            body["HostConfig"]?["Binds"] = .strings(
-                binds + own.map { "\($0.source):\($0.target):ro,z" }
-            )
-            body["HostConfig"]?["UTSMode"] = .string("container:\(pause)")
-        }
-        var request = request
-        request.body = body.bytes
-        return try await proxy.send(request).checked()
     }
 
     // MARK: Starting and stopping
 
-    /// Passes on a request for one container, and lets its networks precede or follow.
-    func change(
-        _ action: String,
-        _ name: String,
-        _ request: APIRequest
-    ) async throws -> DockerReply? {
-        guard !containers.byContainer.isEmpty, let container = await proxy.inspect(name),
-            let record = container["Id"]?.stringValue.flatMap({ containers.byContainer[$0] })
+    /// Passes on a request that starts an inspected container, and answers once its program runs.
+    func start(_ container: JSONValue, _ request: APIRequest) async throws -> DockerReply? {
+        guard let record = container["Id"]?.stringValue.flatMap({ containers.byContainer[$0] })
         else { return nil }
-        guard action == "start" || action == "restart" else {
-            let reply = await proxy.send(request)
-            // The next command may need its ports or its name. A problem does not undo this one.
-            try? await containers.change(record.id, rewires: action == "rename")
-            return reply
-        }
+        var reply: DockerReply?
         do {
             _ = try await containers.engine()
-            try await containers.change(record.id) { $0.holds += 1 }
+            try await containers.starting(record.id) {
+                reply = await proxy.send(request)
+                return reply?.status == 204
+            }
         } catch {
-            containers.post(record.id) { $0.holds = max(0, $0.holds - 1) }
-            // The engine removes it after a failed start of its own; `docker run --rm` waits for it.
-            if container["HostConfig"]?["AutoRemove"] == true,
+            let path = ["containers", record.container]
+            if reply != nil {
+                // That also keeps its restart policy from starting it.
+                if record.hasGate {
+                    _ = await proxy.call("POST", path + ["stop"], [.init("t", "0")])
+                }
+            } else if container["HostConfig"]?["AutoRemove"] == true,
                 container["State"]?["Running"] != true
             {
-                _ = await proxy.call("DELETE", ["containers", record.container], [.init("v", "1")])
+                // The engine removes it after a failed start of its own; `docker run --rm` waits for it.
+                _ = await proxy.call("DELETE", path, [.init("v", "1")])
             }
             throw error
         }
+        return reply
+    }
+
+    /// Passes on a request that stops, renames or removes a container, and lets its networks follow.
+    func change(_ name: String, _ request: APIRequest, isRenaming: Bool) async -> DockerReply? {
+        guard !containers.byContainer.isEmpty, let container = await proxy.inspect(name),
+            let record = container["Id"]?.stringValue.flatMap({ containers.byContainer[$0] })
+        else { return nil }
         let reply = await proxy.send(request)
-        if record.pause == nil {
-            // Its own namespace exists only now.
-            try await containers.change(record.id) { $0.holds -= 1 }
-        } else {
-            containers.post(record.id) { $0.holds -= 1 }
-        }
+        // The next command may need its ports or its name. A problem does not undo this one.
+        try? await containers.change(record.id, rewires: isRenaming)
         return reply
     }
 
@@ -157,7 +113,13 @@ struct StandaloneRoutes: Sendable {
             $0.isNamed(network) || $0.network == find(network)?.name
         }
         if known == nil, await isLocal(network) {
-            guard let record else { return nil }
+            guard let record else {
+                if container["Config"]?["NetworkDisabled"] == true, GateLabel(of: container) != nil
+                {
+                    throw Self.taskRefusal
+                }
+                return nil
+            }
             try await connectLocal(wanted, record, isConnecting: isConnecting)
         } else if let record, let known, !isConnecting {
             try await disconnect(known.task, of: record.id)
@@ -178,9 +140,10 @@ struct StandaloneRoutes: Sendable {
     /// The record of a container that joins its first network of the swarm.
     private static func record(of container: JSONValue) throws(DockerFault) -> StandaloneContainer {
         let mode = container["HostConfig"]?["NetworkMode"]?.stringValue ?? ""
-        if container["Config"]?["Labels"]?[ContainerLabel.task] != nil, mode.hasPrefix("container:")
+        if container["Config"]?["Labels"]?[ContainerLabel.task] != nil,
+            GateLabel(of: container) != nil || mode.hasPrefix("container:")
         {
-            throw DockerFault(403, "it is a task; use \"docker service update --network-add\"")
+            throw taskRefusal
         }
         if mode == "host" || mode.hasPrefix("container:") {
             throw DockerFault(
@@ -189,11 +152,12 @@ struct StandaloneRoutes: Sendable {
                     + "connected to any other network"
             )
         }
-        return StandaloneContainer(
-            id: newID(),
-            container: container["Id"]?.stringValue ?? "",
-            pause: nil
-        )
+        var record = StandaloneContainer(id: newID(), container: container["Id"]?.stringValue ?? "")
+        // It was created in a swarm that this node has left.
+        if let label = GateLabel(of: container) {
+            (record.hasGate, record.mode) = (true, label.network)
+        }
+        return record
     }
 
     private func connect(
@@ -216,7 +180,7 @@ struct StandaloneRoutes: Sendable {
     private func disconnect(_ connection: TaskID, of id: TaskID) async throws {
         try await containers.change(id, rewires: true) { entry in
             entry.record.connections.removeAll { $0.task == connection }
-            entry.isLeaving = entry.record.connections.isEmpty && entry.record.pause == nil
+            entry.isLeaving = entry.record.connections.isEmpty && !entry.record.isManaged
         }
     }
 
@@ -238,11 +202,7 @@ struct StandaloneRoutes: Sendable {
             return try await containers.change(record.id, rewires: true)
         }
         if try await containers.engine().isPodman { throw Self.podmanRefusal }
-        if let pause = record.pause, let owner = await proxy.inspect(pause),
-            ContainerNamespace(owner).isFromEarlierVersion
-        {
-            throw DockerFault(409, "an earlier version created this container; create it again")
-        }
+        try await proxy.checkPause(of: record)
         do {
             try await containers.change(record.id, rewires: true) { $0.joins += 1 }
             try await join(network, record)
@@ -255,29 +215,27 @@ struct StandaloneRoutes: Sendable {
 
     /// Connects the container that has the namespace to a network of the engine, under the user's names.
     private func join(_ network: JSONMember, _ record: StandaloneContainer) async throws {
-        var settings = network.value
         let owner = JSONValue.string(record.pause ?? record.container)
-        if record.pause != nil {
+        if record.isManaged {
             // This fails from the second network on, when it has left `none` already.
             _ = await proxy.call(
                 "POST",
                 ["networks", "none", "disconnect"],
                 body: ["Container": owner]
             )
-            let name =
-                await proxy.inspect(record.container)?["Name"]?.stringValue?.dropFirst() ?? ""
-            let given = settings["Aliases"].texts
-            let own = [String(name), String(record.container.prefix(12))].filter {
-                !given.contains($0)
-            }
-            if network.key != "bridge" { settings["Aliases"] = .strings(given + own) }
         }
+        let settings = await proxy.addingPauseAliases(to: network, of: record)
         let body: JSONValue = ["Container": owner, "EndpointConfig": settings]
         let reply = await proxy.call("POST", ["networks", network.key, "connect"], body: body)
         _ = try reply.naming(record).checked()
     }
 
     // MARK: Networks
+
+    private static let taskRefusal = DockerFault(
+        403,
+        "it is a task; use \"docker service update --network-add\""
+    )
 
     private static let podmanRefusal = DockerFault(
         501,
@@ -317,16 +275,5 @@ extension DockerReply {
             status,
             json?["message"]?.stringValue ?? String(decoding: bytes, as: UTF8.self)
         )
-    }
-
-    /// An error of the engine with the user's container in place of its pause container.
-    fileprivate func naming(_ record: StandaloneContainer) -> DockerReply {
-        guard let pause = record.pause, let message = json?["message"]?.stringValue else {
-            return self
-        }
-        let name = record.setup.name == "" ? record.container : record.setup.name
-        let text = message.replacing(pause, with: record.container)
-            .replacing(Work.networkContainerName(of: record.id), with: name)
-        return .failure(DockerFault(status, text))
     }
 }

@@ -215,8 +215,11 @@ final class MemberNetworks: NodeNetworks {
         let orders = node.orders.value
         tasks.names.declareServices()
         do {
-            let known = (orders.assignment?.allTasks ?? []).map(\.id)
-            try tasks.folders.removeAll(but: known + standalone.byContainer.values.map(\.id))
+            let known =
+                (orders.assignment?.allTasks ?? []).map(\.id)
+                + standalone.byContainer.values.map(\.id)
+            try tasks.folders.removeAll(but: known)
+            try tasks.gates.names.removeAll(but: known)
         } catch {
             logger.warning(
                 "cannot remove the secrets of earlier tasks",

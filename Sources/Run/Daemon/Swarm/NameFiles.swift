@@ -1,11 +1,20 @@
 import Agent
 import Base
+import JSONWire
 import LinuxSystem
 import Names
 import Node
 
 /// What a container's `/etc/hosts` and resolv.conf need beyond what its engine writes.
 struct NameFiles: Sendable {
+    /// Where the two files are; nil for one that has to stay as it is.
+    struct Paths: Sendable {
+        var hosts: String?
+        var resolvConf: String?
+        /// The directory that no link may lead out of.
+        var root: String?
+    }
+
     private let hostname: String
     private let addresses: [IPAddress]
 
@@ -25,19 +34,15 @@ struct NameFiles: Sendable {
         return own.max { $0.interface < $1.interface }.map { [$0.address] } ?? []
     }
 
-    /// Changes the files of a running process; the containers in its namespace have the same ones.
-    ///
-    /// `gone`: addresses that it has no more. `setsResolver`: false to leave resolv.conf as it is.
-    func write(in pid: Int32, without gone: [IPAddress], setsResolver: Bool) throws(SystemError) {
-        let root = "/proc/\(pid)/root"
-        try ForeignFile.edit(.init(path: root + "/etc/hosts", root: root)) { text in
-            hosts(HostsFile.text(text, without: gone))
+    /// Changes the files; `gone`: addresses that the container has no more.
+    func write(at paths: Paths, without gone: [IPAddress]) throws(SystemError) {
+        if let path = paths.hosts {
+            try ForeignFile.edit(.init(path: path, root: paths.root)) { text in
+                hosts(HostsFile.text(text, without: gone))
+            }
         }
-        guard setsResolver else { return }
-        try ForeignFile.edit(
-            .init(path: root + "/etc/resolv.conf", root: root),
-            ResolvConf.withOwnServer
-        )
+        guard let path = paths.resolvConf else { return }
+        try ForeignFile.edit(.init(path: path, root: paths.root), ResolvConf.withOwnServer)
     }
 
     /// Takes addresses out of the `/etc/hosts` of a process, which may have ended.
@@ -48,17 +53,31 @@ struct NameFiles: Sendable {
         }
     }
 
-    /// Like `write`, for one of the files that podman's containers get.
-    func adjust(_ file: ContainerFile) -> ContainerFile {
-        var file = file
-        let text = String(decoding: file.bytes, as: UTF8.self)
-        file.bytes = Array(
-            (file.path == "/etc/hosts" ? hosts(text) : ResolvConf.withOwnServer(text)).utf8
-        )
-        return file
-    }
-
     private func hosts(_ text: String) -> String {
         HostsFile.text(text, hostname: hostname, addresses: addresses)
+    }
+}
+
+extension NameFiles.Paths {
+    /// The files that the engine has written for an inspected container, but none of its user's.
+    init(of container: JSONValue, by engine: EngineClient) {
+        func path(_ key: String) -> String? {
+            guard let path = container[key]?.stringValue, let id = container["Id"]?.stringValue,
+                path.contains("/\(id)/")
+            else { return nil }
+            // Inside, they are read-only if the container's root is.
+            return engine.settings.root.ownPath(of: path)
+        }
+        self.init(hosts: path("HostsPath"), resolvConf: path("ResolvConfPath"))
+    }
+
+    /// The files that a process sees; `setsResolver`: false for only its `/etc/hosts`.
+    init(in pid: Int32, setsResolver: Bool) {
+        let root = "/proc/\(pid)/root"
+        self.init(
+            hosts: root + "/etc/hosts",
+            resolvConf: setsResolver ? root + "/etc/resolv.conf" : nil,
+            root: root
+        )
     }
 }

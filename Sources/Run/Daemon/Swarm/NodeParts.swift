@@ -29,7 +29,7 @@ final class NodeParts: Sendable {
     ) {
         let (machine, networks) = (settings.machine, host.networks(of: node))
         var hooks = networks.hooks
-        hooks.warn = { logger.warning("\($0)") }
+        hooks.machine.warn = { logger.warning("\($0)") }
         let own = AgentNode(id: node.id, hostname: machine.name, platform: machine.platform)
         let agent = settings.engineSocket.map { socket in
             Agent(socketPath: socket, node: own, hooks: hooks) { node.post(.work($0)) }

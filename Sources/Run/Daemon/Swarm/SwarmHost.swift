@@ -82,6 +82,7 @@ final class SwarmHost: NodeHost {
             }
             do {
                 try tasks.folders.removeAll()
+                try tasks.gates.names.removeAll(but: [])
             } catch {
                 around.logger.warning(
                     "cannot remove all of the swarm's secrets",

@@ -43,6 +43,7 @@ extension SwarmService {
         }
             + rules.map { NodeProblem(.firewall, $0) }
             + networks.paths.problems.map { NodeProblem(.vxlan, $0) }
+            + networks.tasks.gates.problems.map { NodeProblem(.node, $0) }
     }
 
     private func membershipProblems(

@@ -2,11 +2,13 @@ import Agent
 import Base
 import DataPlane
 import DockerWire
+import Gate
 import Gossip
 import JSONWire
 import LinuxSystem
 import Logging
 import Node
+import NodeStore
 import Overlay
 import SwarmCore
 import Synchronization
@@ -23,12 +25,11 @@ final class TaskConnections: Sendable {
     }
 
     private static let cgroupBytesMax = 65_536
-    /// The pause containers of earlier versions have their ports in the command line.
-    private static let commandBytesMax = 1 << 20
 
     let plane: DataPlane
     let relay = PortRelay()
     let folders: TaskFolders
+    let gates: Gates
     let names: TaskNames
     let standalone: StandaloneContainers
     let events = NetworkEvents()
@@ -46,7 +47,8 @@ final class TaskConnections: Sendable {
         plane = DataPlane(settings) { [relay] in relay.update($0, isRepair: $1) }
         folders = TaskFolders(of: node.id, in: around.runtimeDirectory)
         names = TaskNames(node, around)
-        standalone = StandaloneContainers(node, around.folder, folders, around.logger)
+        gates = Gates(stateDirectory: around.folder.stateDirectory)
+        standalone = StandaloneContainers(node, around.folder, folders, gates, around.logger)
     }
 
     private var assignment: Assignment { node.orders.value.assignment ?? Assignment() }
@@ -62,31 +64,51 @@ final class TaskConnections: Sendable {
                 try await names.serve(plan, of: task.id, pid)
                 if isNew { plane.noteResolver(of: OverlayID(task.id)) }
             },
-            place: { [self] task, node, more, owners in
+            place: { [self] task, node in
+                // A container that cannot be connected is not created.
+                if !assignment.isOnHost(task) { try await waitUntilReady() }
                 let all = try ContainerFile.all(of: task, on: node, from: assignment.files)
-                return try folders.write(
-                    (all + adjust(more, task)).map(owners.onNode),
-                    for: task.id
-                )
+                return try folders.write(all, for: task.id)
             },
-            clear: { [self] task in try folders.remove(task) },
+            clear: { [self] task in
+                try folders.remove(task)
+                try gates.names.remove(task)
+            },
             announce: { [self] task in try await announce(task, isStarting: false) },
             drain: { [self] task in try await names.drain(task) },
             unwire: { [self] task in try await unwire(task) }
         )
         hooks.engineNetworks = { [self] task in assignment.engineNetworks(of: task) }
-        hooks.devices = { [around] in around.devices.offered }
-        hooks.introduce = { [self] task in
-            try await announce(task, isStarting: true)
-            try await waitForServices(task.id)
+        hooks.machine.devices = { [around] in around.devices.offered }
+        hooks.machine.processes = { Processes.all }
+        hooks.machine.review = { [self] containers, engine in
+            let known = standalone.byContainer
+            await gates.findStrays(
+                containers.filter { known[$0["Id"]?.stringValue ?? ""] == nil },
+                engine
+            )
         }
-        hooks.adjust = { [around] body, task in
+        hooks.adjust = { [self] body, task, engine in
             for warning in around.socket.warnings(body) {
                 around.logger.warning("\(warning)", metadata: ["task": "\(task.displayName)"])
             }
             let label = task.template.value.serviceAnnotations.labels[ContainerLabel.socket]
-            return around.socket.rewrite(body, serviceLabel: label)
+            let body = around.socket.rewrite(body, serviceLabel: label)
+            if assignment.isOnHost(task) { return body }
+            do {
+                return try await gates.add(to: body, of: task.id, isTask: true, engine)
+            } catch let fault as DockerFault {
+                throw AgentHooks.Refusal(description: fault.message)
+            }
         }
+        hooks.prepare = { [self] task, container in
+            try gates.names.complete(
+                task.id,
+                container: container,
+                hostname: plan(task)?.hostname ?? ""
+            )
+        }
+        hooks.release = { [self] in try await release($0, $1, isClosed: $2, $3) }
         hooks.connected = { [self] engine in try await standalone.find(in: engine) }
         hooks.settled = { [self] id, report in standalone.note(report, of: id) }
         return hooks
@@ -117,14 +139,21 @@ final class TaskConnections: Sendable {
 
     // MARK: Interfaces
 
-    /// Returns the ports of this node alone that lead to a service's task.
-    private func wire(_ task: SwarmTask, _ pid: Int32) async throws -> [PortConfig] {
+    private func waitUntilReady() async throws {
         for await state in readiness.values() where state.isReady || state.problem != nil { break }
         guard readiness.value.isReady else {
             throw AgentHooks.NotReady(problem ?? "the node is stopping")
         }
+    }
+
+    /// Returns the ports of this node alone that lead to a service's task.
+    private func wire(_ task: SwarmTask, _ pid: Int32) async throws -> [PortConfig] {
+        try await waitUntilReady()
         let old = container(task.id)
-        if task.isAttachment { try await standalone.prepare(task.id, old?.hostPorts ?? [:], plane) }
+        var paths: NameFiles.Paths?
+        if task.isAttachment {
+            paths = try await standalone.prepare(task.id, pid, old?.hostPorts ?? [:], plane)
+        }
         guard let plan = plan(task) else { return [] }
         var ports = plan.hostPorts
         for place in ports.indices where ports[place].published == 0 {
@@ -141,9 +170,44 @@ final class TaskConnections: Sendable {
         try await tellOthers(of: "\(new.id)", new.legs)
         let gone = (old?.legs ?? []).filter { !new.legs.contains($0) }
         try await withdraw(gone, of: task.id)
-        // A task that runs may have changed its files itself.
-        if task.status.container == nil { try writeFiles(plan, of: task, pid, without: gone) }
+        guard let paths else { return ports }
+        try writeFiles(plan, at: paths, pid, without: gone)
+        if standalone[task.id]?.pause != nil {
+            try PauseContainer.copy(gates.names.paths(of: task.id), to: folders, of: task.id)
+        }
         return ports
+    }
+
+    /// Completes what a container needs before its first instruction, and opens its gate.
+    private func release(
+        _ task: SwarmTask,
+        _ pid: Int32,
+        isClosed: Bool,
+        _ engine: EngineClient
+    ) async throws -> Bool {
+        guard let plan = plan(task), isClosed || Gate.progress(of: pid) == .waiting else {
+            return false
+        }
+        if !task.isAttachment {
+            var paths = gates.names.paths(of: task.id)
+            if paths == nil, let id = task.status.container?.id {
+                paths = NameFiles.Paths(
+                    of: try await engine.get("/containers/\(id)/json"),
+                    by: engine
+                )
+            }
+            if let paths { try writeFiles(plan, at: paths, pid, without: []) }
+            try await announce(task, isStarting: true)
+        }
+        // Only a process tells which ids the container's users have on the node.
+        let owners = try OwnerMap(of: pid)
+        if owners.isRemapped {
+            try folders.remap(task, by: owners)
+            try gates.names.remap(task.id, by: owners)
+        }
+        try await waitForServices(task.id)
+        try await gates.open(in: pid, after: plan.interfaceSettings)
+        return true
     }
 
     /// Puts the limits of ports in place before the ports themselves.
@@ -155,35 +219,21 @@ final class TaskConnections: Sendable {
 
     private func writeFiles(
         _ plan: TaskPlan,
-        of task: SwarmTask,
+        at paths: NameFiles.Paths,
         _ pid: Int32,
         without gone: [ContainerLeg]
     ) throws {
-        let files = NameFiles(plan, namespace: "\(NamespacePath(pid: pid))")
-        let hasPause = !task.isAttachment || standalone[task.id]?.pause != nil
         do {
-            try files.write(
-                in: pid,
-                without: gone.map { .v4($0.address.address) },
-                setsResolver: hasPause
-            )
+            try NameFiles(plan, namespace: "\(NamespacePath(pid: pid))")
+                .write(at: paths, without: gone.map { .v4($0.address.address) })
         } catch {
-            // A task's resolv.conf names the resolver anyway, and a user may have mounted the files.
-            if task.isAttachment, hasPause { throw error }
+            if paths.resolvConf != nil { throw error }
+            // Its resolver works anyway, and a user may have mounted the file.
             around.logger.warning(
                 "cannot add a container's hostname to its /etc/hosts",
                 metadata: ["hostname": "\(plan.hostname)", "why": "\(error)"]
             )
         }
-        let podmanFiles = standalone.podmanFiles(of: task.id)
-        if !podmanFiles.isEmpty { try folders.renew(podmanFiles.map(files.adjust), for: task.id) }
-    }
-
-    private func adjust(_ files: [ContainerFile], _ task: SwarmTask) -> [ContainerFile] {
-        guard !files.isEmpty, let plan = plan(task), let own = container(task.id) else {
-            return files
-        }
-        return files.map(NameFiles(plan, namespace: "\(own.namespace)").adjust)
     }
 
     /// Gives a task its names; a healthy one also takes over the host ports of the one it replaces.
@@ -224,20 +274,18 @@ final class TaskConnections: Sendable {
         // A container that is removed while others are adopted would be added again.
         for await state in readiness.values() where !state.isAdopting { break }
         let interfaces = container(task)?.legs ?? []
-        let pause = try await names.process(of: task)
+        let process = try await names.process(of: task)
         try await names.remove(task)
-        if let pause, standalone[task].map({ $0.pause == nil }) == true {
+        if let process, standalone[task].map({ $0.pause == nil }) == true {
             // A container with its own namespace may run on, and must lose its interfaces at once.
             _ = await plane.change { $0.containers.removeAll { $0.id == OverlayID(task) } }
             let addresses = interfaces.map { IPAddress.v4($0.address.address) }
-            NameFiles.remove(addresses, in: pause)
+            NameFiles.remove(addresses, in: process)
         }
         _ = await plane.detach(OverlayID(task))
         try folders.empty(task)
         events.disconnect(task)
-        // It ignores SIGTERM, so that a stopping task keeps its network. An engine that shuts down
-        // takes no more requests, and would wait ten seconds for it.
-        if let pause { ProcessWatch.kill(pid: pause, running: PauseImage.path) }
+        if let process { PauseContainer.end(process) }
         // Its addresses refuse connections for a while, so other nodes keep their way to them.
         for network in interfaces.map(\.network) {
             await around.gossip.removeOwnPeer(
@@ -320,15 +368,7 @@ final class TaskConnections: Sendable {
             )
             return groups?.contains(container.id) == true ? (container.pid, task.status.ports) : nil
         }
-        // A standalone container of an earlier version, which `containers.json` does not have yet.
-        guard let pid = try await names.process(of: task.id),
-            let line = try? TextFile.read(
-                path: "/proc/\(pid)/cmdline",
-                bytesMax: Self.commandBytesMax
-            )
-        else { return nil }
-        let words = line.split(separator: "\0").map { String($0) }
-        guard words.first == PauseImage.path else { return nil }
-        return (pid, words.dropFirst().compactMap { PortConfig(argument: $0) })
+        guard let pid = try await names.process(of: task.id) else { return nil }
+        return PauseContainer.ports(of: pid).map { (pid, $0) }
     }
 }

@@ -1,0 +1,76 @@
+package import JSONWire
+package import LinuxSystem
+
+/// The settings of the container engine that concern a new container.
+///
+/// dockerd shows some of them only in its command line and its `daemon.json`.
+package struct EngineSettings: Hashable, Sendable {
+    /// Whether it runs with `--selinux-enabled`.
+    package private(set) var hasSELinux = false
+    package private(set) var forbidsNewPrivileges = false
+    /// Whether it has the program `docker-init`.
+    package private(set) var hasInitProgram = false
+    /// Whether containers get an init process unless they say otherwise.
+    package private(set) var usesInit = false
+    package private(set) var dnsSearch: [String] = []
+    package private(set) var dnsOptions: [String] = []
+    /// The addresses for `host-gateway`; empty for that of the default bridge.
+    package private(set) var hostGateways: [String] = []
+    /// The files as the engine sees them.
+    package private(set) var root = ProcessRoot(of: 1)
+
+    private static let fileBytesMax = 1 << 20
+
+    /// The settings of an engine that has said nothing.
+    package init() {}
+
+    /// Reads the answers to `/info` and `/version`.
+    init(info: JSONValue, version: JSONValue) {
+        let options = info["SecurityOptions"]?.arrayValue ?? []
+        hasSELinux = options.contains("name=selinux")
+        forbidsNewPrivileges = options.contains("name=no-new-privileges")
+        let components = version["Components"]?.arrayValue ?? []
+        hasInitProgram = components.contains { $0["Name"] == "docker-init" }
+    }
+
+    /// Takes dockerd's flags and the content of its `daemon.json`.
+    package mutating func take(flags words: [String], file: JSONValue) {
+        func texts(_ key: String) -> [String] {
+            (file[key]?.arrayValue ?? [file[key] ?? .null]).compactMap(\.stringValue)
+        }
+        func values(_ flag: String, _ keys: String...) -> [String] {
+            (Self.values(of: flag, in: words) + keys.flatMap(texts)).filter { !$0.isEmpty }
+        }
+        usesInit = file["init"] == true || words.contains("--init") || words.contains("--init=true")
+        dnsSearch = values("--dns-search", "dns-search")
+        dnsOptions = values("--dns-opt", "dns-opts")
+        hostGateways = values("--host-gateway-ip", "host-gateway-ip", "host-gateway-ips")
+    }
+
+    private static func values(of flag: String, in words: [String]) -> [String] {
+        zip(words, words.dropFirst() + [""]).compactMap { word, next in
+            if word == flag { return next }
+            return word.hasPrefix(flag + "=") ? String(word.dropFirst(flag.count + 1)) : nil
+        }
+    }
+
+    /// Finds the engine's process in this network namespace, and reads dockerd's configuration.
+    mutating func readProcess(named program: String, at socket: String) {
+        let own = try? FileIdentity(path: "/proc/self/ns/net")
+        let engines = (Processes.all ?? []).sorted().filter { pid in
+            (try? FileIdentity(path: "/proc/\(pid)/ns/net")) == own
+                && (try? TextFile.read(path: "/proc/\(pid)/comm", bytesMax: 64)) == program + "\n"
+        }
+        let named = engines.first { ProcessWatch.command(of: $0).contains { $0.hasSuffix(socket) } }
+        guard let pid = named ?? engines.first else { return }
+        root = ProcessRoot(of: pid)
+        guard program == "dockerd" else { return }
+        let words = ProcessWatch.command(of: pid)
+        let name = Self.values(of: "--config-file", in: words).last ?? "/etc/docker/daemon.json"
+        let path = "/proc/\(pid)/" + (name.hasPrefix("/") ? "root" : "cwd/") + name
+        let text = (try? TextFile.read(path: path, bytesMax: Self.fileBytesMax)) ?? ""
+        // dockerd accepts a byte order mark.
+        let file = try? JSONValue(parsing: String(text.unicodeScalars.drop { $0 == "\u{feff}" }))
+        take(flags: words, file: file ?? [:])
+    }
+}

@@ -1,0 +1,87 @@
+import SwarmCore
+import Testing
+
+@Suite("Tasks at the gate")
+struct GateTests {
+    private let task = SwarmTask.fake(1)
+
+    private func waiting() -> WorkWorld {
+        var world = WorkWorld(seed: 1, faults: .none)
+        world.faults.isUnready = true
+        world.add(task)
+        world.run(milliseconds: 60_000)
+        return world
+    }
+
+    @Test("a container waits until its network is there, says why, and outlasts the daemon")
+    func waits() {
+        var world = waiting()
+        #expect(world.status(task) == "starting starting: no gateway yet")
+        #expect(world.retries == ["task \(task.displayName): its container waits for its networks"])
+        world.faults.isUnready = false
+        world.restartDaemon()
+        world.run(milliseconds: 1_000)
+        #expect(world.status(task) == "running started")
+        #expect(world.containers.values.map(\.isAtGate) == [false])
+        #expect(world.retries == [] && world.broken == [])
+    }
+
+    @Test("a gate that the container's profile refuses fails the task with that cause")
+    func refused() {
+        var world = waiting()
+        world.exit(task.id, code: 125)
+        world.run(milliseconds: 1_000)
+        #expect(
+            world.status(task).contains(
+                "cannot wait for its networks (exit code 125); allow Unix sockets"
+            )
+        )
+    }
+
+    @Test(
+        "a restart at the engine ends the task, and its program does not run again",
+        arguments: ["events", "lost events", "no daemon"]
+    )
+    func restarted(way: String) {
+        var world = WorkWorld(seed: 1, faults: .none)
+        world.add(task)
+        world.run(milliseconds: 1_000)
+        if way == "lost events" { world.faults.lostEvents = 100 }
+        world.restart(task.displayName)
+        if way == "no daemon" { world.restartDaemon() }
+        world.run(milliseconds: way == "lost events" ? 30_000 : 2_000)
+        #expect(world.tasks[task.id]?.observed == .failed)
+        #expect(world.containers.values.map(\.isRunning) == [false])
+        #expect(world.announced == [] && world.broken == [])
+    }
+
+    @Test("a task with a pause container runs on, also without that one, and leaves neither")
+    func adopted() {
+        var world = WorkWorld(seed: 1, faults: .none)
+        world.adopt(task, isRunning: true)
+        world.run(milliseconds: 1_000)
+        #expect(
+            world.containers.values.count(where: \.isRunning) == 2 && world.announced == [task.id]
+        )
+        world.killPause(of: task.id)
+        world.run(milliseconds: 1_000)
+        #expect(
+            world.status(task).hasPrefix("running") && world.served == [task.id]
+                && world.announced == [task.id]
+        )
+        world.want(task.id, .shutdown)
+        world.run(milliseconds: 2_000)
+        #expect(world.containers.values.map(\.role) == [.task] && world.broken == [])
+    }
+
+    @Test("a task that was only ready beside its pause container gets a container with a gate")
+    func renewed() {
+        var world = WorkWorld(seed: 1, faults: .none)
+        world.adopt(task, isRunning: false)
+        let old = world.containers[task.displayName]?.id
+        world.run(milliseconds: 2_000)
+        #expect(world.status(task) == "running started")
+        #expect(world.containers.count == 1 && world.containers[task.displayName]?.id != old)
+        #expect(world.broken == [])
+    }
+}
