@@ -27,6 +27,7 @@ struct SwarmOldToolsTests {
                 )
                 #expect(await session.answers("127.0.0.1:8080"))
                 #expect(await session.fetches("web", from: try await session.container("web")))
+                #expect(try await session.firstRequest(on: "shop", to: "web") == "hello")
                 let both = BothSockets(session: session)
                 func current(_ script: String) async throws -> String {
                     try await both.run(script, at: session.node.socket)

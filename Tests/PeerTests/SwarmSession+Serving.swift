@@ -20,6 +20,18 @@ extension SwarmSession {
         }
     }
 
+    /// What the first instruction of a new task gets from a service.
+    func firstRequest(on network: String, to service: String) async throws -> String {
+        let flags = words("--network \(network) --restart-condition none")
+        try await create("first", flags, "exec busybox wget -q -O - http://\(service)/")
+        let hasEnded = try await eventually {
+            try await done("service ps first --format {{.DesiredState}}") == "Shutdown"
+        }
+        let log = hasEnded ? try await done("service logs --raw first") : "it has not ended"
+        try await done("service rm first")
+        return log
+    }
+
     /// Whether a server answers one request of a container within two seconds.
     func reaches(_ address: String, from container: String) async throws -> Bool {
         let request = "busybox timeout 2 busybox wget -q -O - http://\(address)/"
