@@ -158,6 +158,7 @@ def nothing_left(machine: Machine, before: collections.Counter[str]) -> None:
         "namespaces": machine.namespaces(),
         "rules": [line for line in machine.inside("nft", "list", "tables").splitlines() if "waggle" in line],
         "secrets": [str(path) for path in machine.runtime.rglob("*")],
+        "hosts files": [path.name for path in machine.state.glob("hosts/*")],
         "files": [path.name for path in machine.state.iterdir() if path.name.startswith("cluster")],
         "mounts": re.findall(rf" ({machine.folder}/(?:run|state)/\S+)", pathlib.Path("/proc/mounts").read_text()),
         "descriptors": dict(descriptors(machine) - before - RELAY_THREAD),

@@ -145,11 +145,11 @@ def kill_task(fault: Fault) -> None:
         fault.machine.kill(fault.dice.choice(sorted(tasks.values())))
 
 
-def kill_pause(fault: Fault) -> None:
-    """The pause container of a task is killed."""
-    pauses = fault.machine.tasks(pause=True)
-    if tasks := pauses.keys() & fault.machine.tasks().keys():
-        fault.machine.kill(pauses[fault.dice.choice(sorted(tasks))])
+def restart_task(fault: Fault) -> None:
+    """The container of a task is restarted at the engine."""
+    if tasks := fault.machine.tasks():
+        container = fault.dice.choice(sorted(tasks.values()))
+        run("docker", "-H", f"unix://{fault.machine.engine_socket}", "restart", "-t", "0", container, check=False)
 
 
 def full_disk(fault: Fault) -> None:
@@ -163,4 +163,4 @@ def full_disk(fault: Fault) -> None:
 
 
 KINDS = [restart, kill, freeze, kill_engine, power_cut, partition, one_way, loss, lost_address]
-KINDS += [flush_rules, delete_link, kill_task, kill_pause, full_disk]
+KINDS += [flush_rules, delete_link, kill_task, restart_task, full_disk]

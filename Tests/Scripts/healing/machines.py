@@ -222,11 +222,10 @@ class Machine:
         """The answer to an HTTP request from this machine."""
         return request(socket_in(f"/run/netns/{self.space}"), (address, port), path, timeout)
 
-    def tasks(self, pause: bool = False) -> dict[str, str]:
-        """The ids of the tasks' containers that run, or of their pause containers, by the ids of the tasks."""
+    def tasks(self) -> dict[str, str]:
+        """The ids of the tasks' containers that run, by the ids of the tasks."""
         running = self.get("/containers/json", of_engine=True)
-        chosen = [item for item in running if item["Command"].startswith("/pause") == pause]
-        return {item["Labels"][TASK]: item["Id"] for item in chosen if TASK in item["Labels"]}
+        return {item["Labels"][TASK]: item["Id"] for item in running if TASK in item["Labels"]}
 
     def kill(self, container: str) -> None:
         """Kills a container at the engine."""
