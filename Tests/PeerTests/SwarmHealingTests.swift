@@ -17,6 +17,19 @@ struct SwarmHealingTests {
         }
     }
 
+    @Test("a machine with a full disk is refused before the swarm knows it")
+    func joinOnFullDisk() async throws {
+        try await withDisk(bytes: 4 << 20) { disk in
+            try await SwarmSession.run(stateDirectory: disk) { session in
+                _ = try await run(["sh", "-c", "cat /dev/zero > \(disk)/filler"])
+                let token =
+                    "SWMTKN-1-\(String(repeating: "1", count: 50))-\(String(repeating: "1", count: 25))"
+                let outcome = try await session.docker("swarm join --token \(token) 127.0.0.1:1")
+                #expect(outcome.error.contains("is full; free space there"), "\(outcome)")
+            }
+        }
+    }
+
     @Test("a lone manager works on a small disk, and a full one costs no task that runs")
     func fullDisk() async throws {
         try await withDisk(bytes: 100 << 20) { disk in

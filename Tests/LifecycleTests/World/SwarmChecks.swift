@@ -81,7 +81,10 @@ extension SwarmWorld {
             guard let node = machine.node.flatMap({ state.node($0) }) else { continue }
             let known = machine.folder.orders.assignment ?? Assignment()
             let mesh = node.attachments.first { $0.network == state.ingress }
-            if mesh == nil || known.mesh != mesh || known.networks[mesh?.network ?? .none] == nil {
+            if mesh == nil {
+                return "\(machine.name) has no address among \(state.allNodes.count) nodes"
+            }
+            if known.mesh != mesh || known.networks[mesh?.network ?? .none] == nil {
                 return "\(machine.name) does not know its place on the ingress network"
             }
             if Set(known.services.map(\.value).filter(\.hasIngressPort).flatMap(\.ports))

@@ -19,6 +19,7 @@ extension SwarmWorld {
             daemon.orders = nil
             daemon.generation += 1
             end(id, .success(.done), place)
+        case .join where machines[place].disk.isFull: end(id, .failure(Self.noSpace), place)
         case .join(let join):
             call(.join(join.token, request: newRequest(place)), join.remoteAddresses, id, place)
         case .enlist(let member, let managers): call(.enlist(member.identity), managers, id, place)

@@ -18,9 +18,6 @@ final class NodeParts: Sendable {
     private let work: Task<Void, Never>
     private let stateDirectory: String
 
-    /// The free space that new tasks need: enough to replace the file of some hundred tasks.
-    private static let freeBytesMin: UInt64 = 1 << 20
-
     init(
         _ node: RunningNode,
         _ settings: NodeDriver.Settings,
@@ -72,13 +69,11 @@ final class NodeParts: Sendable {
     }
 
     /// Why this node cannot run tasks; nil if it can, or if it is meant to run none.
-    var problem: String? { agent.flatMap { $0.status.problem ?? networks.problem ?? diskProblem } }
-
-    /// A task that is not stored would be stopped at the next start of the daemon.
-    private var diskProblem: String? {
-        guard let space = try? DiskSpace(of: stateDirectory), space.usable < Self.freeBytesMin
-        else { return nil }
-        return "the disk of \(stateDirectory) is full; free space there"
+    var problem: String? {
+        // A task that is not stored would be stopped at the next start of the daemon.
+        agent.flatMap {
+            $0.status.problem ?? networks.problem ?? DiskSpace.problem(of: stateDirectory)
+        }
     }
 
     var facts: NodeFacts {
@@ -125,5 +120,18 @@ final class NodeParts: Sendable {
                 sender.end("\(error)")
             }
         }
+    }
+}
+
+extension DiskSpace {
+    /// The free space that a node needs: enough to replace the file of some hundred tasks.
+    private static let freeBytesMin: UInt64 = 1 << 20
+
+    /// Why a node cannot store what it is given; nil if it can.
+    static func problem(of stateDirectory: String) -> String? {
+        guard let space = try? DiskSpace(of: stateDirectory), space.usable < freeBytesMin else {
+            return nil
+        }
+        return "the disk of \(stateDirectory) is full; free space there"
     }
 }

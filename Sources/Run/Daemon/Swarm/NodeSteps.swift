@@ -165,6 +165,10 @@ struct NodeSteps: Sendable {
         }
         // Wrong addresses are refused before the swarm knows the node.
         _ = try addresses(SwarmAddress.standardListener)
+        // So is a full disk: each attempt would leave a dead node, with an address on `ingress`.
+        if let problem = DiskSpace.problem(of: folder.stateDirectory) {
+            throw NodeFault(.failed, problem)
+        }
         try await host.check()
         let joined = try await JoinCall.join(
             managers: request.remoteAddresses,
