@@ -115,6 +115,12 @@ extension SwarmWorld {
         }
         guard plan.hasOperators else { return nil }
         if state.cluster?.value.rootCA.rotation != nil { return "the root is not replaced" }
+        for machine in machines {
+            guard let member = machine.folder.member, let leader = leadingPlace,
+                managers[leader].identity?.accepts(member.identity) == false
+            else { continue }
+            return "\(machine.name) has a certificate of an earlier root"
+        }
         if state.allNodes.count != machines.count { return "the swarm has nodes without a machine" }
         return state.managers.count < plan.managers ? "managers are missing" : nil
     }
@@ -143,7 +149,8 @@ extension SwarmWorld {
             }
             advance(milliseconds: 2_500)
             if history?.acknowledged.count == count {
-                fail("no write succeeds without \(lost.map { machines[$0].name })")
+                let names = lost.map { machines[$0].name }
+                fail("no write succeeds without \(names), with \(view.members)")
             }
             figures["minorities", default: 0] += 1
             for place in lost {
