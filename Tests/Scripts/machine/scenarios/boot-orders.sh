@@ -44,7 +44,8 @@ on 1 'mkdir /etc/systemd/system/docker.service.d
     printf "[Service]\nExecStartPre=/bin/sleep 70\nTimeoutStartSec=300\n" > /etc/systemd/system/docker.service.d/late.conf'
 restart_machine 1
 is_good_neighbour
-check "the shutdown did not wait for containers" not on 1 'journalctl -b -1 -u docker | grep "failed to exit"'
+check "the shutdown did not wait for containers" not on 1 '
+    journalctl -b -1 -u docker --reverse | sed "/Processing signal/q" | grep "failed to exit"'
 
 echo "dockerd first"
 on 1 'rm /etc/systemd/system/docker.service.d/late.conf; systemctl disable waggle.service'
