@@ -75,7 +75,7 @@ package enum Gate {
                 guard error.isRefused, Clock.now() < end, progress(of: pid) != .ended else {
                     throw error
                 }
-                // Nothing tells when a socket begins to listen.
+                // The kernel has no event for a socket that begins to listen, so this thread polls.
                 usleep(2_000)
             }
         }

@@ -11,20 +11,20 @@ extension LocalContainers {
         /// The engine knows the container by that name, if there is one.
         case unchanged
         case container(String)
-        /// A pause container whose user is gone or not created yet.
+        /// A pause container whose task or standalone container was removed.
         case hidden
     }
 
     /// Programs find their own container by its hostname, or by the id in `/proc/self/mountinfo`.
     package func resolve(_ name: String) -> Resolution {
         guard name.utf8.count >= Self.shortID else { return .unchanged }
-        // Unordered: ids do not share so many digits.
+        // Unordered: 12 digits identify one container.
         let pause = pauses[name] ?? pauses.first { $0.key.hasPrefix(name) }?.value
         if let task = pause ?? PauseContainer.task(named: name) {
             return user(of: task).map { .container($0.id) } ?? .hidden
         }
         guard name.utf8.count == Self.shortID,
-            // Unordered: ids do not share so many letters.
+            // Unordered: 12 characters identify one task.
             let task = pauses.values.first(where: { PauseContainer.hostname(of: $0) == name })
         else { return .unchanged }
         return user(of: task).map { .container($0.id) } ?? .unchanged

@@ -331,8 +331,8 @@ package struct Work: ~Copyable, Engine {
         changed.append(id)
     }
 
-    /// Takes over a container that a step has created after it was given up, or that somebody has
-    /// started again.
+    /// Takes over a container that a step has created after it was given up, or that a user has
+    /// restarted at the engine.
     private mutating func notice(_ container: ListedContainer) {
         if case .listing(let early) = link { link = .listing(early: early + [container]) }
         guard case .here = link else { return }

@@ -135,7 +135,7 @@ final class ContainerRoutes: Sendable {
         }
     }
 
-    /// `docker start` and `docker restart` of a container that nobody would let through its gate again.
+    /// `docker start` and `docker restart` of a task, or of a container whose swarm network is gone.
     private func start(
         _ container: JSONValue,
         _ request: APIRequest,

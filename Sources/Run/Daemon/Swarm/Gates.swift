@@ -114,7 +114,7 @@ final class Gates: Sendable {
         if let failure { throw AgentHooks.Refusal(description: Self.commandFailure + failure) }
     }
 
-    /// One sentence for each container whose gate nobody will open.
+    /// One sentence for each waiting container that this node has no record of.
     var problems: [String] {
         strays.withLock { $0 }.map { name in
             "container \(name) waits for networks of a swarm that this node does not know it on; "
