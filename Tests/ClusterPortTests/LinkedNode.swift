@@ -19,7 +19,7 @@ final class LinkedNode: Sendable {
         var trouble: String?
         /// The number of the last report that the log holds.
         var settled: UInt64?
-        var sender: LinkLogs?
+        var sender: LinkCalls?
         var logs: [(id: LogID, task: TaskID, query: LogQuery)] = []
     }
 
@@ -38,7 +38,7 @@ final class LinkedNode: Sendable {
     /// Drives the link and its engine until it is told to stop.
     private func drive(_ identity: PortIdentity, _ managers: [String]) {
         guard let link = try? ManagerLink(identity, wakingOn: inbox.signal) else { return }
-        let sender = link.logs
+        let sender = link.calls
         shelf.with { $0.sender = sender }
         var session = NodeSession(managers: managers, address: "", seed: 1, at: Clock.now())
         while true {
@@ -92,7 +92,7 @@ final class LinkedNode: Sendable {
         inbox.post(.serve(address, endpoint))
     }
 
-    func openLog(_ id: LogID) async throws -> LogSender {
+    func openLog(_ id: LogID) async throws -> IncomingCall {
         try await #require(notes.sender).open(id)
     }
 

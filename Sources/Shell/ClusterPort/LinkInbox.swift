@@ -7,8 +7,9 @@ typealias LinkReply<Value> = @Sendable (Result<Value, ManagerLink.Failure>) -> V
 
 /// A request for the link's thread.
 enum LinkPost: Sendable {
-    case openLog(LogID, LogPipe, LinkReply<UInt64>)
-    case write(UInt64, LogFrame, LinkReply<Void>)
+    case openLog(LogID, CallPipe, LinkReply<UInt64>)
+    /// Encoded frames for a call.
+    case write(UInt64, [UInt8], LinkReply<Void>)
     case endLog(UInt64, String)
     case dropLog(UInt64)
     /// The addresses of the manager that was looked up last.

@@ -7,10 +7,10 @@ import SwarmCore
 final class LinkStream {
     /// The writer of a log has to wait while more bytes than this are unsent.
     private static let unsentMax = 256 << 10
-    /// The time in milliseconds to open a log, and for the manager to close an ended connection.
+    /// The time in milliseconds to open a log, and for the manager to close an ended session.
     private static let patience: UInt64 = 10_000
 
-    static let gone = ManagerLink.Failure(description: "no manager reads the log any more")
+    static let gone = ManagerLink.Failure(description: "the manager has ended the call")
 
     let stream: SecureStream<DispatchMessage>
     /// The log to open, and who waits for that.
@@ -19,7 +19,7 @@ final class LinkStream {
     var writers: [LinkReply<Void>] = []
     var wasSession = false
     /// Gets what the manager sends in a call.
-    var input: LogPipe?
+    var input: CallPipe?
     /// When the connection is closed; nil while a log is open.
     private(set) var deadline: Moment?
 
@@ -28,7 +28,7 @@ final class LinkStream {
         deadline = Clock.now().advanced(milliseconds: Self.patience)
     }
 
-    deinit { input?.end(Self.gone.description) }
+    deinit { input?.end(.lost(Self.gone.description)) }
 
     /// Opens the log once the handshake is done.
     func begin() {
@@ -37,6 +37,7 @@ final class LinkStream {
         deadline = nil
         // The input of a call comes in large frames.
         stream.trustPeer()
+        stream.allowSlowPeer()
         stream.send(NodeMessage.openLog(id).frame)
         reply(.success(stream.token))
     }
@@ -45,7 +46,8 @@ final class LinkStream {
         if stream.isEnding { return }
         succeed()
         stream.end()
-        deadline = Clock.now().advanced(milliseconds: Self.patience)
+        // The rest of a call may wait for a user's pager.
+        if wasSession { deadline = Clock.now().advanced(milliseconds: Self.patience) }
     }
 
     /// Lets the writer go on if there is room.

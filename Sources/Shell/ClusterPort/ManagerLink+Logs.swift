@@ -10,11 +10,11 @@ extension ManagerLink {
     func take(_ post: LinkPost) {
         switch post {
         case .openLog(let id, let input, let reply): openLog(id, input, reply)
-        case .write(let token, let frame, let reply):
+        case .write(let token, let frames, let reply):
             guard let log = others[token], !log.stream.isEnding else {
                 return reply(.failure(LinkStream.gone))
             }
-            log.stream.send(NodeMessage.logFrame(frame).frame)
+            log.stream.send(frames)
             log.writers.append(reply)
             flush(log)
         case .endLog(let token, let reason):
@@ -26,7 +26,7 @@ extension ManagerLink {
         }
     }
 
-    private func openLog(_ id: LogID, _ input: LogPipe, _ reply: @escaping LinkReply<UInt64>) {
+    private func openLog(_ id: LogID, _ input: CallPipe, _ reply: @escaping LinkReply<UInt64>) {
         guard let manager = routes.take(id) else { return reply(.failure(LinkStream.gone)) }
         do throws(SystemError) {
             let log = LinkStream(try open(manager))
@@ -43,7 +43,7 @@ extension ManagerLink {
                 if case .refused(let refusal) = message {
                     other.fail(ManagerLink.Failure(description: refusal.reason))
                 } else if case .input(let bytes) = message,
-                    other.input?.add(LogFrame(.input, bytes)) != true
+                    other.input?.add([LogFrame(.input, bytes)]) != true
                 {
                     throw StreamFault.ended
                 }

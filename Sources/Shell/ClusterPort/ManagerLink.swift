@@ -43,7 +43,7 @@ package final class ManagerLink {
     private static let inboxToken = UInt64.max
     private static let ownerToken = UInt64.max - 1
 
-    package let logs: LinkLogs
+    package let calls: LinkCalls
     let poller: Poller
     private var identity: PortIdentity
     private var context: PortContext
@@ -72,12 +72,12 @@ package final class ManagerLink {
         context = try PortContext(identity, allowsExpired: false)
         self.identity = identity
         self.poller = poller
-        logs = LinkLogs(inbox: inbox)
+        calls = LinkCalls(inbox: inbox)
         tellAge()
     }
 
     deinit {
-        logs.inbox.close()
+        calls.inbox.close()
         for other in others.values { other.fail(.stopped) }
     }
 
@@ -145,8 +145,8 @@ package final class ManagerLink {
     }
 
     private func takePosts() {
-        logs.inbox.signal.clear()
-        for post in logs.inbox.take() {
+        calls.inbox.signal.clear()
+        for post in calls.inbox.take() {
             guard case .resolved(let token, let addresses, let port) = post else {
                 take(post)
                 continue
@@ -193,7 +193,7 @@ package final class ManagerLink {
         case .host(let name, let port):
             let token = newToken()
             resolving = token
-            HostNames.resolve(name, isV4Only: false) { [inbox = logs.inbox] addresses in
+            HostNames.resolve(name, isV4Only: false) { [inbox = calls.inbox] addresses in
                 inbox.post(.resolved(token, addresses, port: port))
             }
         case nil: session.inputs.append(.closed("invalid manager address: expected HOST:PORT"))

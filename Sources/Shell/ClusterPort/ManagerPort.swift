@@ -120,15 +120,22 @@ package final class ManagerPort: Sendable {
         inbox.handle(store, isLeading: isLeading, leader: leader)
     }
 
-    /// Asks for the log of a task on another node.
-    package func log(of task: TaskID, _ query: LogQuery) -> PortLog {
+    /// Calls a node for something that concerns none of its tasks.
+    package func call(_ node: NodeID, for purpose: LogQuery.Purpose) -> NodeCall {
+        var query = LogQuery()
+        (query.purpose, query.node) = (purpose, node)
+        return call(about: .none, query)
+    }
+
+    /// Calls the node of a task.
+    package func call(about task: TaskID, _ query: LogQuery) -> NodeCall {
         let id = LogID(high: KernelRandom.uint64(), low: KernelRandom.uint64())
-        let pipe = LogPipe()
+        let pipe = CallPipe()
         if !inbox.post(.wantLog(id, task, query, pipe)) {
             counters.add(.refusedLogs)
-            pipe.end("this manager is busy with other logs, or stopping; try again")
+            pipe.end(.busy)
         }
-        return PortLog(id, pipe, inbox)
+        return NodeCall(id, pipe, inbox)
     }
 
     /// Uses another certificate for new connections.

@@ -23,7 +23,7 @@ enum PortPost: Sendable {
     case confirmed(Dispatch.LinkID, isLeading: Bool)
     case proposed(UInt64, isApplied: Bool)
     case signed(Dispatch.LinkID, SignResult)
-    case wantLog(LogID, TaskID, LogQuery, LogPipe)
+    case wantLog(LogID, TaskID, LogQuery, CallPipe)
     case input(LogID, [UInt8])
     case dropLog(LogID)
     case resumeLog(LogID)
@@ -96,8 +96,6 @@ final class PortInbox: Sendable {
 
     /// Refuses further requests, and ends the logs among those that wait.
     func close() {
-        for case .wantLog(_, _, _, let pipe) in posts.close() { pipe.end(Self.stopped) }
+        for case .wantLog(_, _, _, let pipe) in posts.close() { pipe.end(.busy) }
     }
-
-    static let stopped = "this manager is stopping; try again"
 }

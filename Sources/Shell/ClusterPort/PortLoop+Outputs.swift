@@ -36,8 +36,12 @@ extension PortLoop {
             case .registered(let node, let address): hooks.registered(node, address)
             case .lost(let node): hooks.lost(node)
             case .left(let node): hooks.left(node)
-            case .log(let id, let frame): pass(frame, of: id)
-            case .endLog(let id, let reason): logs.removeValue(forKey: id)?.pipe.end(reason)
+            case .log(let id, let frame):
+                if arrived == nil { arrived = (id, []) }
+                arrived?.frames.append(frame)
+            case .endLog(let id, let failure):
+                deliver()
+                logs.removeValue(forKey: id)?.pipe.end(failure)
             }
         }
     }
@@ -81,9 +85,9 @@ extension PortLoop {
         hooks.adopt(connection, status, node)
     }
 
-    /// Gives a part of a log to its reader, and stops the node while that one is slow.
-    private mutating func pass(_ frame: LogFrame, of id: LogID) {
-        guard let log = logs[id], !log.pipe.add(frame) else { return }
+    /// Gives the frames of a call to its reader, and stops the node while that one is slow.
+    mutating func deliver() {
+        guard let (id, frames) = arrived.take(), logs[id]?.pipe.add(frames) == false else { return }
         logs[id]?.link = speaker
         speaker?.stream.isPaused = true
     }

@@ -20,9 +20,11 @@ struct PortLoop: ~Copyable {
     var dispatch: Dispatch
     var table = PortLinkTable()
     /// The readers of logs, and the connections on which nodes send them.
-    var logs: [LogID: (pipe: LogPipe, link: PortLink?)] = [:]
+    var logs: [LogID: (pipe: CallPipe, link: PortLink?)] = [:]
     /// The connection whose message the engine handles.
     private(set) var speaker: PortLink?
+    /// What one read has brought for a call; its reader wakes once for all of it.
+    var arrived: (call: LogID, frames: [LogFrame])?
     /// Connections with frames to send in this turn.
     var queued: [PortLink] = []
     private var scratch = StreamScratch()
@@ -63,7 +65,7 @@ struct PortLoop: ~Copyable {
             expire()
         }
         inbox.close()
-        for (pipe, _) in logs.values { pipe.end(PortInbox.stopped) }
+        for (pipe, _) in logs.values { pipe.end(.busy) }
     }
 
     private func wait(into events: inout [Poller.Event]) {
@@ -171,7 +173,10 @@ struct PortLoop: ~Copyable {
     private mutating func read(_ link: PortLink, after fault: StreamFault? = nil) {
         var hasNews = false
         speaker = link
-        defer { speaker = nil }
+        defer {
+            deliver()
+            speaker = nil
+        }
         do throws(StreamFault) {
             while !link.stream.isPaused, !link.stream.isEnding,
                 let message = try link.stream.next()
@@ -181,6 +186,7 @@ struct PortLoop: ~Copyable {
                 handle(.received(link.id, message))
                 if message.isOfManagers, link.stream.isEnding { counters.add(.refusedManagers) }
             }
+            deliver()
             if let fault, link.stream.isPaused {
                 link.fault = fault
                 settle(link, hasNews: hasNews, at: Clock.now())

@@ -111,6 +111,11 @@ final class SecureStream<Incoming: FrameMessage> {
         try poller.add(raw, token: token, for: interest)
     }
 
+    /// Lets the peer leave data unread for any time; keepalives still find a dead machine.
+    ///
+    /// The kernel's limit for unacknowledged data also counts while the peer's window is closed.
+    func allowSlowPeer() { try? Sockets.giveUp(raw, afterMilliseconds: 0) }
+
     func close(_ poller: borrowing Poller) { poller.remove(raw) }
 
     /// Handles an event: connects, reads once, and sends what waits.

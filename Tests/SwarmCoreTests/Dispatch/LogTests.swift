@@ -48,9 +48,9 @@ struct DispatchLogTests {
         try reception.wait(milliseconds: 10_000)
         #expect(
             reception.logLines == [
-                "end: no log from node node-a: it is not connected",
-                "end: no log from node node-a: the connection was closed",
-                "end: no log from node node-a: it did not send the log",
+                "end: it is not connected",
+                "end: the connection was closed",
+                "end: it did not answer",
             ]
         )
     }
@@ -99,7 +99,7 @@ struct DispatchLogTests {
         let id = LogID(high: 1, low: 2)
         reception.dispatch.handle(.wantLog(id, task, LogQuery()), at: reception.now)
         try reception.settle()
-        #expect(reception.logLines == ["end: no log from node node-a: it is not connected"])
+        #expect(reception.logLines == ["end: it is not connected"])
     }
 
     @Test("a log goes on when its manager leads no more")

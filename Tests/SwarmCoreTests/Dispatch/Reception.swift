@@ -169,7 +169,7 @@ extension Reception {
         orders.compactMap { order in
             switch order {
             case .log(_, let frame): String(decoding: frame.text, as: UTF8.self)
-            case .endLog(_, let reason): "end: \(reason)"
+            case .endLog(_, let failure): "end: \(failure?.description ?? "")"
             default: nil
             }
         }

@@ -4,7 +4,7 @@ import Base
 extension Dispatch {
     mutating func want(_ id: LogID, _ task: TaskID, _ query: LogQuery, at now: Moment) {
         guard let node = query.node ?? state.find(task)?.value.node else {
-            return put(.endLog(id, "task \(task) is not assigned to a node"))
+            return put(.endLog(id, .unassigned))
         }
         let limit = now.advanced(milliseconds: Rules.greetingMilliseconds)
         logs[id] = LogRequest(node: node, link: nil, limit: limit)
@@ -12,11 +12,11 @@ extension Dispatch {
         guard isLeading else {
             // The leader has the sessions, and the state says which nodes have none for long.
             if state.find(node)?.value.status.state == .down {
-                return endLog(id, "it is not connected")
+                return endLog(id, .notConnected)
             }
             return put(.wantLog(id, task, query))
         }
-        guard let session = session(of: node) else { return endLog(id, "it is not connected") }
+        guard let session = session(of: node) else { return endLog(id, .notConnected) }
         put(.send(session, .sendLog(id, task, query, to: "")))
     }
 
@@ -48,12 +48,8 @@ extension Dispatch {
         use(link, as: .log(id), until: .distantFuture)
     }
 
-    /// Ends a log, unless it has ended; the reason names the node if it is not the node's own.
-    mutating func endLog(_ id: LogID, _ reason: String, isFromNode: Bool = false) {
-        guard let log = logs.removeValue(forKey: id) else { return }
-        if isFromNode { return put(.endLog(id, reason)) }
-        let hostname = state.find(log.node)?.value.hostname ?? ""
-        let name = hostname.isEmpty ? "" : " (\(hostname))"
-        put(.endLog(id, "no log from node \(log.node)\(name): \(reason)"))
+    /// Ends a log, unless it has ended; the failure is nil if there is no more of it.
+    mutating func endLog(_ id: LogID, _ failure: CallFailure?) {
+        if logs.removeValue(forKey: id) != nil { put(.endLog(id, failure)) }
     }
 }

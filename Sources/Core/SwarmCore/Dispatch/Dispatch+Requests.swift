@@ -28,7 +28,7 @@ extension Dispatch {
         case (.openLog(let log), .other): openLog(log, on: id, peer.node)
         case (.logFrame(let frame), .log(let log)): put(.log(log, frame))
         case (.endLog(let reason), .log(let log)):
-            endLog(log, reason, isFromNode: true)
+            endLog(log, reason.isEmpty ? nil : .refused(reason))
             close(id, "")
         case (.drain(let task), .session): drain(task, of: peer.node, on: id, at: now)
         case (_, .session):

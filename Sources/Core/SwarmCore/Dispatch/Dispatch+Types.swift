@@ -76,8 +76,8 @@ extension Dispatch {
         case left(NodeID)
         /// A part of a log; the driver stops reading the connection while its reader is slow.
         case log(LogID, LogFrame)
-        /// The log ended; the text says why, and is empty if there is no more.
-        case endLog(LogID, String)
+        /// The log ended; the failure is nil if there is no more.
+        case endLog(LogID, CallFailure?)
     }
 
     package enum WakeReason: Hashable, Sendable {

@@ -263,7 +263,7 @@ package struct Dispatch: ~Copyable, Engine {
             guard let node = link.peer?.node, sessions[node] == id else { return }
             sessions[node] = nil
             put(.lost(node))
-        case .log(let log): endLog(log, reason)
+        case .log(let log): endLog(log, .lost(reason))
         }
     }
 
@@ -304,7 +304,7 @@ package struct Dispatch: ~Copyable, Engine {
         }
         for id in logs.keys.sorted() {
             guard let log = logs[id], log.link == nil, log.limit <= now else { continue }
-            endLog(id, "it did not send the log")
+            endLog(id, .noAnswer)
         }
         hellos = hellos.filter { _, times in
             times.contains { now < $0.advanced(milliseconds: Rules.helloMilliseconds) }

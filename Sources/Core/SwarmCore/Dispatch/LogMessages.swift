@@ -58,3 +58,29 @@ package struct LogFrame: Hashable, Sendable {
         self.text = text
     }
 }
+
+/// Why a manager's call to a node has ended early.
+package enum CallFailure: Error, Hashable, Sendable, CustomStringConvertible {
+    /// The task has no node.
+    case unassigned
+    /// The node has no session with the leader.
+    case notConnected
+    /// The node has not opened the call's connection in time.
+    case noAnswer
+    /// The connection has ended, for this reason.
+    case lost(String)
+    /// The node cannot do what was asked, for this reason.
+    case refused(String)
+    /// This manager has too many calls, or is stopping.
+    case busy
+
+    package var description: String {
+        switch self {
+        case .unassigned: "the task is not assigned to a node"
+        case .notConnected: "it is not connected"
+        case .noAnswer: "it did not answer"
+        case .lost(let reason), .refused(let reason): reason
+        case .busy: "this manager is busy or stopping; try again"
+        }
+    }
+}

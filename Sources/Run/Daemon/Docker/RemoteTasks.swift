@@ -8,22 +8,19 @@ import Synchronization
 
 /// Passes a manager's requests for the containers of tasks on to their nodes.
 ///
-/// Requests use TLS connections of their own, so a large copy delays no heartbeat. The node
-/// confirms each part of the input, and its reply goes to the client as it is.
+/// The node's reply goes to the client as it is.
 final class RemoteTasks: Sendable {
-    /// Parts of the input that may wait at the node; each has a little over 256 KiB at most.
-    private static let window = 2
     private static let execsMax = 4_096
     /// A short reply is held back until its end, unless it exceeds this.
     private static let heldBytesMax = 1 << 20
 
     /// A connection to the node of one task.
     private struct Call {
-        let log: PortLog
+        let stream: NodeCall
         /// Until then it takes more requests: one `docker exec` makes four.
         let expiry = ContinuousClock.now + .seconds(2)
 
-        var isExpired: Bool { expiry <= .now }
+        var isExpired: Bool { expiry <= .now || !stream.isOpen }
     }
 
     private let swarm: SwarmService
@@ -66,27 +63,20 @@ final class RemoteTasks: Sendable {
             ]
         )
         return .raw { [self] output in
-            let (room, confirm) = AsyncStream.makeStream(of: Void.self)
-            for _ in 0..<Self.window { confirm.yield() }
             try await withThrowingTaskGroup(of: Void.self) { group in
                 group.addTask {
-                    try await Self.send(head, request.body, input, to: call.log, room)
+                    try await Self.send(head, request.body, input, to: call.stream)
                 }
                 // The client's next request follows a short reply at once, and needs the exec's id
                 // to be noted and the call to be idle.
                 var held: [UInt8] = []
-                while let frame = try await call.log.next() {
-                    if frame.stream == .system { confirm.yield() }
-                    guard frame.stream == .output else { continue }
-                    if frame.text.isEmpty {
-                        keep(call, for: task.id)
-                        break
-                    }
-                    held += frame.text
+                while let part = try await call.stream.read() {
+                    held += part
                     if head.isShort, held.count < Self.heldBytesMax { continue }
                     try await output.write(held)
                     held = []
                 }
+                if call.stream.isOpen { keep(call, for: task.id) }
                 group.cancelAll()
                 if head.createsExec { note(execIn: held, of: task.id) }
                 try await output.write(held)
@@ -98,7 +88,7 @@ final class RemoteTasks: Sendable {
         if let call = idle.withLock({ $0.removeValue(forKey: task.id) }), !call.isExpired {
             return call
         }
-        return Call(log: try await open(for: task))
+        return Call(stream: try await open(for: task))
     }
 
     private func keep(_ call: Call, for task: TaskID) {
@@ -110,7 +100,7 @@ final class RemoteTasks: Sendable {
         }
     }
 
-    private func open(for task: SwarmTask) async throws(DockerFault) -> PortLog {
+    private func open(for task: SwarmTask) async throws(DockerFault) -> NodeCall {
         guard let manager = swarm.manager, let node = task.node.flatMap({ manager.state.node($0) })
         else {
             throw DockerFault(503, "the node of \(task.displayName) has left the swarm")
@@ -125,12 +115,11 @@ final class RemoteTasks: Sendable {
         }
         var query = LogQuery()
         query.purpose = .container
-        let call = manager.port.log(of: task.id, query)
+        let call = manager.port.call(about: task.id, query)
         do {
-            _ = try await call.next()
+            try await call.waitUntilAccepted()
         } catch {
-            let why = "\(error)".split(separator: ": ").last ?? ""
-            throw DockerFault(503, "cannot reach \(task.displayName) on \(node.hostname): \(why)")
+            throw DockerFault(503, "cannot reach \(task.displayName) on \(node.hostname): \(error)")
         }
         return call
     }
@@ -139,26 +128,18 @@ final class RemoteTasks: Sendable {
         _ head: TaskCall.Head,
         _ body: [UInt8],
         _ input: APIInput,
-        to call: PortLog,
-        _ room: AsyncStream<Void>
+        to call: NodeCall
     ) async throws {
-        func send(_ bytes: [UInt8]) async {
-            var room = room.makeAsyncIterator()
-            for start in stride(from: 0, to: bytes.count, by: 256 << 10)
-            where await room.next() != nil {
-                call.send(Array(bytes[start...].prefix(256 << 10)))
-            }
-        }
         call.send(head.callBytes)
-        await send(body)
+        try await call.write(body)
         while let part = try await input.next() {
-            await send(
+            try await call.write(
                 head.isChunked
                     ? Array("\(String(part.count, radix: 16))\r\n".utf8) + part + [13, 10] : part
             )
         }
-        if head.isChunked { await send(Array("0\r\n\r\n".utf8)) }
-        call.send([])
+        if head.isChunked { try await call.write(Array("0\r\n\r\n".utf8)) }
+        call.finishBody()
     }
 
     private func note(execIn reply: [UInt8], of task: TaskID) {

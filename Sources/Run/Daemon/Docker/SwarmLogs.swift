@@ -65,16 +65,36 @@ struct SwarmLogs: Sendable {
                 var log = try await agent.log(of: task, query)
                 while let frame = try await log.next() { await outbox.add(bytes(frame, origin)) }
             } else {
-                let log = manager.port.log(of: task.id, query)
-                while let frame = try await log.next() { await outbox.add(bytes(frame, origin)) }
+                let call = manager.port.call(about: task.id, query)
+                while let lines = try await call.readLines() {
+                    await outbox.add(lines.flatMap { bytes($0, origin) })
+                }
             }
         } catch EngineFault.refused(status: 404, _) {
             // The container may have been removed meanwhile.
         } catch {
             // `docker` would end at a message of the daemon, and the other tasks' logs go on.
-            let text = "Error grabbing logs: \(error)\n"
+            let text = "Error grabbing logs: no log from node \(task.node ?? .none): \(error)\n"
             let line = LogLine(.errors, Array(text.utf8), time: .now, origin: origin)
             await outbox.add(line.bytes(for: request))
+        }
+    }
+
+    /// Answers a manager's call for the log of one of this node's tasks.
+    static func send(
+        _ task: SwarmTask?,
+        _ query: LogQuery,
+        from agent: Agent?,
+        to call: IncomingCall
+    ) async throws {
+        guard let task, let agent else {
+            throw CallFailure.refused("the node does not have this task")
+        }
+        do {
+            var log = try await agent.log(of: task, query)
+            while let line = try await log.next() { try await call.write(lines: [line]) }
+        } catch EngineFault.refused(status: 404, _) {
+            // The container may have been removed meanwhile.
         }
     }
 

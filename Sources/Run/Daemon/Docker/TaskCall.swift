@@ -12,8 +12,6 @@ import Synchronization
 /// Carries out a manager's requests for the container of one of this node's tasks.
 ///
 /// The node writes the request line itself, so a manager reaches no other container or route.
-///
-/// An empty part after a reply tells the manager that the call takes another request.
 struct TaskCall: Sendable {
     /// A call takes no new request after this, so that a demoted manager cannot go on using it.
     private static let lifetime = Duration.seconds(30)
@@ -62,16 +60,16 @@ struct TaskCall: Sendable {
     /// Nil if the node has no such task.
     let task: SwarmTask?
 
-    func serve(_ call: LogSender) async throws {
+    func serve(_ call: IncomingCall) async throws {
         guard let task, !task.isAttachment, let container = task.status.container?.id,
             container != "",
             let socket = around.socket.own.first
         else { throw NodeFault(.failed, "the node has no container of this task") }
-        try await call.write(LogFrame(.system, []))
+        try await call.accept()
         // Through this daemon's socket, the container is described as it is here.
         let http = HTTPClient(socketPath: socket)
         let end = ContinuousClock.now + Self.lifetime
-        var next: [UInt8]? = try await call.next()
+        var next: [UInt8]? = try await call.receive()
         while let bytes = next, ContinuousClock.now < end {
             let head = try Head(callBytes: bytes)
             let local = try await begin(head, for: task, in: container, http)
@@ -112,32 +110,27 @@ struct TaskCall: Sendable {
     /// Passes on a request's body and its reply; returns the head of the next request, if any.
     private static func relay(
         _ head: Head,
-        between call: LogSender,
+        between call: IncomingCall,
         and local: HTTPCall
     ) async throws -> [UInt8]? {
         let isInputOver = Atomic(false)
         return try await withThrowingTaskGroup(of: [UInt8].self) { group in
             defer { group.cancelAll() }
             group.addTask { @Sendable in
-                // Once the manager has gone, nobody reads the reply.
+                // The reply is useless once the manager has ended the call.
                 defer { local.close() }
-                while case let bytes = try await call.next(), !bytes.isEmpty {
+                while let bytes = try await call.read() {
                     // The engine may answer before the end of a body.
                     try? await local.write(bytes)
-                    try await call.write(LogFrame(.system, []))
                 }
                 isInputOver.store(true, ordering: .releasing)
                 if head.isRaw { try? await local.finish() }
-                return try await call.next()
+                return try await call.receive()
             }
-            while let part = try await local.next() {
-                for start in stride(from: 0, to: part.count, by: 512 << 10) {
-                    try await call.write(LogFrame(.output, Array(part[start...].prefix(512 << 10))))
-                }
-            }
+            while let part = try await local.next() { try await call.write(part) }
             // Input that is still on its way would be taken for the next request.
             guard head.keepsCall == true, isInputOver.load(ordering: .acquiring) else { return nil }
-            try await call.write(LogFrame(.output, []))
+            try await call.finishReply()
             return try? await group.next()
         }
     }

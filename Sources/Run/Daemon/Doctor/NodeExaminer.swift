@@ -79,16 +79,14 @@ struct NodeExaminer: Sendable {
     // MARK: Other nodes
 
     /// Answers a manager's call.
-    func serve(_ call: LogSender) async throws {
+    func serve(_ call: IncomingCall) async throws {
         async let machine = machine()
         let (pings, datagrams) = (
             await networks?.plane.listenForPings(), try? ProbeListener(port: SwarmGossip.port)
         )
         let encrypts = networks?.plane.tables.usedNetworks.contains(where: \.isEncrypted) == true
-        try await call.write(
-            .init(.output, Ready(unixSeconds: Clock.unixSeconds(), encrypts: encrypts).callBytes)
-        )
-        let order = try Order(callBytes: try await call.next())
+        try await call.send(Ready(unixSeconds: Clock.unixSeconds(), encrypts: encrypts).callBytes)
+        let order = try Order(callBytes: try await call.receive())
         var examination = Examination()
         examination.peers = await probe(order)
         let (senders, contents) = (pings?.senders(), datagrams?.datagrams())
@@ -103,7 +101,7 @@ struct NodeExaminer: Sendable {
             }
         }
         examination.machine = await machine
-        try await call.write(.init(.output, examination.callBytes))
+        try await call.send(examination.callBytes)
     }
 
     private static func mark(_ number: Int) -> [UInt8] {

@@ -18,7 +18,7 @@ struct SwarmDoctor: Sendable {
 
     let swarm: SwarmService
 
-    private var examiner: NodeExaminer {
+    var examiner: NodeExaminer {
         NodeExaminer(
             around: swarm.host.around,
             member: swarm.driver.status.phase.activeMember,
@@ -104,11 +104,7 @@ struct SwarmDoctor: Sendable {
             })
         else { return ([node.machine.name], await alone(node) + known) }
         var patients = nodes.map { Diagnosis.Patient(name: $0.hostname) }
-        let calls = nodes.map { node in
-            var query = LogQuery()
-            (query.purpose, query.node) = (.examination, node.id)
-            return manager.port.log(of: .none, query)
-        }
+        let calls = nodes.map { manager.port.call($0.id, for: .examination) }
         let began = Clock.unixSeconds()
         let ready = await Self.next(NodeExaminer.Ready.self, of: calls, within: Self.readyTimeout)
         let (peers, port) = (Self.peers(nodes, state, ready), state.anyPublishedPort)
@@ -160,13 +156,13 @@ struct SwarmDoctor: Sendable {
     /// The next message of each call; nil for those that fail or are late.
     private static func next<Message: Decodable & Sendable>(
         _ type: Message.Type,
-        of calls: [PortLog?],
+        of calls: [NodeCall?],
         within limit: Duration
     ) async -> [Message?] {
         await withTaskGroup(of: (Int, Message?)?.self) { group in
             for case (let place, let call?) in calls.enumerated() {
                 group.addTask {
-                    (place, try? Message(callBytes: try await call.next()?.text ?? []))
+                    (place, try? Message(callBytes: try await call.read() ?? []))
                 }
             }
             group.addTask {

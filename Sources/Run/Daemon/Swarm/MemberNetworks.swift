@@ -1,6 +1,5 @@
 import Agent
 import Base
-import ClusterPort
 import Configuration
 import DataPlane
 import Gossip
@@ -48,14 +47,6 @@ final class MemberNetworks: NodeNetworks {
         description.dataPathAddress = node.member?.tunnel.map { "\($0)" }
         description.devices = around.devices.offered
         description.brokenPaths = Set(paths.broken.keys.map(\.node)).sorted().map { "\($0)" }
-    }
-
-    func answer(_ call: LogSender, for purpose: LogQuery.Purpose, _ task: TaskID) async throws {
-        guard purpose == .examination else {
-            let task = node.orders.value.assignment?.tasks[task]
-            return try await TaskCall(around: around, task: task).serve(call)
-        }
-        try await NodeExaminer(around: around, member: node.member, networks: self).serve(call)
     }
 
     /// The problem with its network's name in place of the id.

@@ -1,6 +1,6 @@
 package import Agent
 package import Base
-package import ClusterPort
+import ClusterPort
 package import DockerWire
 import LinuxSystem
 package import Logging
@@ -36,17 +36,10 @@ package protocol NodeNetworks: Sendable {
     func release() async
     /// Adds what managers have to know of the node's networking.
     func describe(_ description: inout NodeDescription)
-    /// Answers a manager's call.
-    func answer(_ call: LogSender, for purpose: LogQuery.Purpose, _ task: TaskID) async throws
 }
 
 extension NodeNetworks {
     package func describe(_ description: inout NodeDescription) {}
-    package func answer(
-        _ call: LogSender,
-        for purpose: LogQuery.Purpose,
-        _ task: TaskID
-    ) async throws {}
 }
 
 /// A node from its start to its stop, for the parts that serve it.
@@ -102,6 +95,8 @@ package final class NodeDriver: Sendable {
         case issued(NodeIdentity)
     }
 
+    /// What the node does for the calls of managers.
+    let calls = CallHandlers()
     private let inbox: Inbox<Post>
     private let published = Watched(Status())
 
@@ -111,7 +106,13 @@ package final class NodeDriver: Sendable {
         let poller = Mutex<Poller?>(try Poller())
         try poller.withLock { try $0?.add(inbox.signal.raw, token: 0, for: .read) }
         self.inbox = inbox
-        let steps = NodeSteps(settings: settings, host: host, inbox: inbox, logger: logger)
+        let steps = NodeSteps(
+            settings: settings,
+            host: host,
+            calls: calls,
+            inbox: inbox,
+            logger: logger
+        )
         _ = try PinnedThread(name: "waggle-node") { [published] in
             guard let poller = poller.withLock({ $0.take() }) else { return }
             NodeLoop(steps, poller, published).run()

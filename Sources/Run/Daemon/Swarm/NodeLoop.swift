@@ -157,7 +157,8 @@ struct NodeLoop: ~Copyable {
             link.serve(parts.node.member?.address ?? "", at: manager?.localEndpoint)
             link.perform(output)
             if case .sendLog(let id, let task, let query, _) = output {
-                parts.sendLog(id, of: task, query, by: link.logs)
+                let (handlers, calls) = (steps.calls, link.calls)
+                Task { await handlers.answer(id, task, query, by: calls) }
             }
         case .storeSwarm(let swarm): store { try $0?.store(swarm) }
         case .storeTasks(let tasks): store { try $0?.store(tasks) }

@@ -1,5 +1,4 @@
 import Agent
-import ClusterPort
 import DockerWire
 import LinuxSystem
 import Logging
@@ -90,36 +89,6 @@ final class NodeParts: Sendable {
         facts.addresses = node.member.flatMap { try? MachineAddresses(of: $0) }
         facts.problem = agent == nil ? EngineLink.absent : problem
         return facts
-    }
-
-    /// Sends the log of one task to the manager that asked for it.
-    func sendLog(_ id: LogID, of task: TaskID, _ query: LogQuery, by logs: LinkLogs) {
-        if query.purpose != .log {
-            Task {
-                guard let call = try? await logs.open(id) else { return }
-                do {
-                    try await networks.answer(call, for: query.purpose, task)
-                    call.end()
-                } catch {
-                    call.end("\(error)")
-                }
-            }
-            return
-        }
-        guard let agent, let task = node.orders.value.assignment?.tasks[task] else { return }
-        Task {
-            guard let sender = try? await logs.open(id) else { return }
-            do {
-                var log = try await agent.log(of: task, query)
-                while let frame = try await log.next() { try await sender.write(frame) }
-                sender.end("")
-            } catch EngineFault.refused(status: 404, _) {
-                // The container may have been removed meanwhile.
-                sender.end("")
-            } catch {
-                sender.end("\(error)")
-            }
-        }
     }
 }
 

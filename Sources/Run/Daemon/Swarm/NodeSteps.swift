@@ -19,6 +19,7 @@ struct NodeSteps: Sendable {
 
     let settings: NodeDriver.Settings
     let host: any NodeHost
+    let calls: CallHandlers
     let inbox: Inbox<NodeDriver.Post>
     let logger: Logger
 

@@ -1,4 +1,5 @@
 import Agent
+import ClusterPort
 import DataPlane
 import DockerWire
 import HTTPAPI
@@ -24,6 +25,22 @@ final class SwarmService: Sendable {
         self.host = host
         driver = try NodeDriver(settings, host: host, logger: host.around.logger)
         host.around.problems.set { [weak self] in await self?.problems(isThorough: true) ?? [] }
+        driver.calls.register(.log) { [unowned self] call, task, query in
+            try await SwarmLogs.send(
+                containers.assignment.tasks[task],
+                query,
+                from: driver.status.parts?.agent,
+                to: call
+            )
+        }
+        driver.calls.register(.container) { [unowned self] call, task, _ in
+            try await TaskCall(around: host.around, task: containers.assignment.tasks[task]).serve(
+                call
+            )
+        }
+        driver.calls.register(.examination) { [unowned self] call, _, _ in
+            try await SwarmDoctor(swarm: self).examiner.serve(call)
+        }
     }
 
     var engineLink: EngineLink { host.around.engine }

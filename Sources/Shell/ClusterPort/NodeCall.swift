@@ -1,0 +1,74 @@
+package import SwarmCore
+
+/// A manager's call to a node: a stream in both directions, on a connection of its own.
+///
+/// The node opens that connection to port 2377, so workers need no open port, and a large transfer
+/// never stands before a heartbeat. Dropping the call ends it on the node too.
+///
+///     manager             frame                   node (`IncomingCall`)
+///     waitUntilAccepted   <- empty `system`       accept
+///     send                -> `input`              receive
+///     write               -> `input`              read
+///                         <- empty `system`       (room for one more part)
+///     finishBody          -> empty `input`        read returns nil
+///     read                <- `output`             write
+///     read returns nil    <- empty `output`       finishReply
+///
+/// Each side holds about 1 MiB at most: the manager stops reading the connection while its reader is
+/// slow, and waits for room before it writes. One task may read while another one writes. The
+/// methods throw `CallFailure` and `CancellationError`.
+package final class NodeCall: Sendable {
+    /// The largest part of a body or a reply.
+    static let partBytes = 256 << 10
+    /// Parts that may wait at the node, which ends a call with more than 1 MiB unread.
+    private static let window = 3
+
+    private let id: LogID
+    private let pipe: CallPipe
+    private let inbox: PortInbox
+
+    init(_ id: LogID, _ pipe: CallPipe, _ inbox: PortInbox) {
+        self.id = id
+        self.pipe = pipe
+        self.inbox = inbox
+    }
+
+    deinit { inbox.post(.dropLog(id)) }
+
+    /// Whether the call can take another request.
+    package var isOpen: Bool { !pipe.hasEnded }
+
+    /// Waits until the node takes requests with bodies.
+    package func waitUntilAccepted() async throws {
+        try await pipe.takeCredit()
+        pipe.addCredits(Self.window)
+    }
+
+    /// Sends a short message, once the node has accepted the call or has written to it.
+    package func send(_ message: [UInt8]) { inbox.post(.input(id, message)) }
+
+    /// Sends a part of a body, as fast as the node reads it.
+    package func write(_ bytes: [UInt8]) async throws {
+        for start in stride(from: 0, to: bytes.count, by: Self.partBytes) {
+            try await pipe.takeCredit()
+            send(Array(bytes[start...].prefix(Self.partBytes)))
+        }
+    }
+
+    /// Marks the end of a body.
+    package func finishBody() { send([]) }
+
+    /// The next part of a reply; nil at the end of the reply or of the call.
+    package func read() async throws -> [UInt8]? {
+        try await take(upTo: 1)?.first.flatMap { $0.text.isEmpty ? nil : $0.text }
+    }
+
+    /// All lines of a log that have arrived; nil at the end of the call.
+    package func readLines() async throws -> [LogFrame]? { try await take(upTo: .max) }
+
+    private func take(upTo count: Int) async throws -> [LogFrame]? {
+        let (frames, isDrained) = try await pipe.take(upTo: count)
+        if isDrained { inbox.post(.resumeLog(id)) }
+        return frames.isEmpty ? nil : frames
+    }
+}
