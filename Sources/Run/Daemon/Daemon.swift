@@ -180,7 +180,7 @@ package struct Daemon: Sendable {
         let handler = APIExchangeHandler(
             bodyMode: { request in
                 if SwarmRoutes.concerns(request) { return .streamed }
-                return isLocal(request) ? .collected : EngineProxy.bodyMode(of: request)
+                return isLocal(request) ? .collected : DockerRoutes.bodyMode(of: request)
             },
             answer: { request, input in
                 if SwarmRoutes.concerns(request) {

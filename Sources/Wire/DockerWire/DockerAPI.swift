@@ -27,18 +27,6 @@ package enum DockerAPI {
         }
     }
 
-    /// Whether `answer` may have a part in a request with this path, which has no version.
-    ///
-    /// All other requests go to the container engine, whatever the state of the swarm.
-    package static func concernsSwarm(_ path: some Collection<String>) -> Bool {
-        routes.contains(path.first ?? "")
-    }
-
-    private static let routes: Set = [
-        "_ping", "configs", "events", "info", "networks", "nodes", "secrets", "services", "swarm",
-        "tasks", "version",
-    ]
-
     /// Headers of every response.
     package static func headers(_ node: DockerNode) -> [DockerReply.Header] {
         [
@@ -52,19 +40,18 @@ package enum DockerAPI {
 
 extension DockerCall {
     fileprivate func answer() throws(DockerFault) -> DockerAnswer {
-        switch request.path.first {
-        case "_ping" where rest.isEmpty: ping()
-        case "version" where rest.isEmpty: version()
-        case "info" where rest.isEmpty: info()
-        case "swarm": try swarm()
-        case "nodes": try nodes()
-        case "services": try services()
-        case "tasks": try tasks()
-        case "networks": try networks()
-        case "secrets": try FileRoutes(call: self, kind: .secret).answer()
-        case "configs": try FileRoutes(call: self, kind: .config).answer()
-        case "events" where rest.isEmpty && node.membership != .inactive:
-            .events(try EventRequest(request))
+        switch request.route {
+        case .ping: ping()
+        case .version: version()
+        case .info: info()
+        case .swarm(.swarm): try swarm()
+        case .swarm(.nodes): try nodes()
+        case .swarm(.services): try services()
+        case .swarm(.tasks): try tasks()
+        case .swarm(.networks), .createNetwork: try networks()
+        case .swarm(.secrets): try FileRoutes(call: self, kind: .secret).answer()
+        case .swarm(.configs): try FileRoutes(call: self, kind: .config).answer()
+        case .events where node.membership != .inactive: .events(try EventRequest(request))
         default: .engine
         }
     }

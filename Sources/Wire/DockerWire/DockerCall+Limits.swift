@@ -19,7 +19,8 @@ extension DockerCall {
         else { return }
         let (name, count) = body.longestList(named: "the request")
         if count <= Self.entriesMax { return }
-        if request.path.first == "services", let old = rest.first.flatMap({ try? findService($0) }),
+        if request.route == .swarm(.services),
+            let old = rest.first.flatMap({ try? findService($0) }),
             count <= old.spec.json.longestList(named: "").count
         {
             return

@@ -4,9 +4,10 @@ import SwarmCore
 /// A request to the Docker Engine API, without its transport.
 package struct DockerRequest: Sendable {
     /// In upper case; HEAD counts as GET.
-    package var method: String
+    package let method: String
     /// The decoded segments of the path after the version.
-    package var path: [String]
+    package private(set) var path: [String]
+    package private(set) var route: DockerRoute
     package var version: DockerVersion
     /// Whether the path began with the version.
     package private(set) var namesVersion = false
@@ -35,13 +36,18 @@ package struct DockerRequest: Sendable {
         self.registryAuth = registryAuth
         self.body = body
         version = .newest
-        guard let first = path.first, first.hasPrefix("v"),
-            let named = DockerVersion(first.dropFirst())
-        else { return }
+        route = DockerRoute(method: method, path: path)
+        guard let named = DockerVersion(in: path) else { return }
         try named.check()
         version = named
         namesVersion = true
         self.path.removeFirst()
+    }
+
+    /// Replaces one segment of the path, such as the name of a container.
+    package mutating func replaceSegment(at place: Int, with text: String) {
+        path[place] = text
+        route = DockerRoute(method: method, path: path)
     }
 
     /// What precedes the path for an engine that serves these versions, such as `/v1.41`.
@@ -126,6 +132,12 @@ package struct DockerVersion: Hashable, Comparable, Sendable, CustomStringConver
             return nil
         }
         self.init(major: major, minor: minor)
+    }
+
+    /// The version with which a path begins, such as `v1.50`; nil if it has none.
+    package init?(in path: [String]) {
+        guard let first = path.first, first.hasPrefix("v") else { return nil }
+        self.init(first.dropFirst())
     }
 
     package var description: String { "\(major).\(minor)" }

@@ -34,37 +34,37 @@ package struct OlderEngineRequest: Sendable {
             )
         }
         self.request = request
-        switch request.method == "POST" ? request.path : [] {
-        case ["containers", "create"] where isNew(44): if !splitNetworks(body) { return nil }
-        case ["networks", "create"] where isNew(44) && body.objectValue != nil:
+        switch request.route {
+        case .createContainer where isNew(44): if !splitNetworks(body) { return nil }
+        case .createNetwork where isNew(44) && body.objectValue != nil:
             var body = body
             body["CheckDuplicate"] = true
             self.request.body = body.bytes
-        case ["volumes", "prune"] where isNew(42): try keepNamedVolumes()
+        case .pruneVolumes where isNew(42): try keepNamedVolumes()
         default: return nil
         }
     }
 
     private static func options(_ request: DockerRequest, _ body: JSONValue) -> [Option] {
-        let last = request.path.last ?? ""
-        if request.path.first == "images" {
-            let isUsed = last != "create" && request.parameter("platform") ?? "" != ""
-            let minor: UInt32 = ["push": 46, "json": 49][last] ?? 48
+        if case .image(let action) = request.route {
+            let isUsed = action != .pull && request.parameter("platform") ?? "" != ""
+            let minor: UInt32 = [.push: 46, .inspect: 49][action] ?? 48
             return [
                 Option(name: "--platform", minor: minor, isUsed: isUsed),
                 Option(name: "--platform", minor: 50, isUsed: request.flag("platforms")),
             ]
         }
-        guard request.path.first == "containers" else { return [] }
+        if case .container(_, let action) = request.route, action == .stop || action == .restart {
+            return [Option(name: "--signal", minor: 42, isUsed: request.flag("signal"))]
+        }
+        guard request.route == .createContainer else { return [] }
         let host = body["HostConfig"]
         let mounts = host?["Mounts"]?.arrayValue ?? []
         func mount(_ name: String, _ minor: UInt32, _ kind: String, _ key: String) -> Option {
             Option(name: name, minor: minor, isUsed: mounts.contains { ($0[kind]?[key]).isSet })
         }
-        let hasSignal = ["stop", "restart"].contains(last) && request.flag("signal")
         let interval = body["Healthcheck"]?["StartInterval"]
         return [
-            Option(name: "--signal", minor: 42, isUsed: hasSignal),
             Option(name: "--annotation", minor: 43, isUsed: (host?["Annotations"]).isSet),
             Option(name: "--health-start-interval", minor: 44, isUsed: interval.isSet),
             Option(

@@ -25,28 +25,27 @@ final class ContainerRoutes: Sendable {
 
     /// Answers any request for the engine.
     func answer(
-        _ original: APIRequest,
+        _ original: ClientRequest,
         _ input: APIInput,
         _ proxy: EngineProxy
     ) async throws(DockerFault) -> APIAnswer {
         let request = try await adjusted(original, proxy)
-        let docker = try DockerRequest(request)
-        let older = try OlderEngineRequest(docker, engine: proxy.versions.upperBound)
+        let older = try OlderEngineRequest(request.docker, engine: proxy.versions.upperBound)
         var reply: DockerReply?
         do {
-            if docker.method == "GET", docker.path.first == "containers", docker.path.count == 3,
-                docker.path[2] == "stats", let answer = try await stats(request, docker, proxy)
+            if case .container(let name, .stats) = request.route,
+                let answer = try await stats(name, request, proxy)
             {
                 return answer
             }
-            reply = try await self.reply(request, docker, proxy)
+            reply = try await self.reply(request, proxy)
         } catch {
             throw error as? DockerFault ?? DockerFault(500, "\(error)")
         }
         if reply == nil, let older { reply = await proxy.reply(to: older, of: request) }
-        let warnings = Self.creation(docker).map(swarm.host.around.socket.warnings) ?? []
+        let warnings = Self.creation(request).map(swarm.host.around.socket.warnings) ?? []
         if reply == nil, !warnings.isEmpty { reply = await proxy.send(request) }
-        guard var reply else { return await proxy.pass(request, docker, input) }
+        guard var reply else { return await proxy.pass(request, input) }
         if var created = reply.json, reply.status == 201, !warnings.isEmpty {
             created["Warnings"] = .strings(created["Warnings"].texts + warnings)
             reply.body = .json(created)
@@ -55,19 +54,17 @@ final class ContainerRoutes: Sendable {
     }
 
     /// The body of a request that creates a container.
-    private static func creation(_ docker: DockerRequest) -> JSONValue? {
-        guard docker.method == "POST", docker.path == ["containers", "create"] else { return nil }
-        return try? JSONValue(parsing: docker.body, limits: .request)
+    private static func creation(_ request: ClientRequest) -> JSONValue? {
+        request.route == .createContainer ? request.json : nil
     }
 
     /// The request with the names that the engine has for containers, and with Waggle's socket.
     private func adjusted(
-        _ request: APIRequest,
+        _ request: ClientRequest,
         _ proxy: EngineProxy
-    ) async throws(DockerFault) -> APIRequest {
-        let docker = try DockerRequest(request)
+    ) async throws(DockerFault) -> ClientRequest {
         var request = request
-        if let body = Self.creation(docker) {
+        if let body = Self.creation(request) {
             var new = swarm.host.around.socket.rewrite(swarm.containers.resolving(in: body))
             for entry in (new["HostConfig"]?["VolumesFrom"]).texts {
                 guard let other = await proxy.inspect(String(entry.prefix { $0 != ":" })),
@@ -76,20 +73,17 @@ final class ContainerRoutes: Sendable {
                 new["HostConfig"] = label.sharing(other, as: entry, with: new["HostConfig"] ?? [:])
             }
             if new != body { request.body = new.bytes }
-        } else if docker.path == ["commit"],
+        } else if request.route == .commit,
             let name = request.query.first(where: { $0.name == "container" }),
             let container = await proxy.inspect(name.value), let label = GateLabel(of: container)
         {
             request.query =
-                label.commitChanges(of: container).map { .init("changes", $0) } + request.query
-            request.sentTarget = nil
-        } else if docker.path.first == "containers", docker.path.count > 1 {
-            switch swarm.containers.resolve(docker.path[1]) {
+                label.commitChanges(of: container).map { ("changes", $0) } + request.query
+        } else if case .container(let name, _) = request.route {
+            switch swarm.containers.resolve(name) {
             case .unchanged: break
-            case .hidden: throw DockerFault(404, "No such container: \(docker.path[1])")
-            case .container(let id):
-                request.path[docker.namesVersion ? 2 : 1] = id
-                request.sentTarget = nil
+            case .hidden: throw DockerFault(404, "No such container: \(name)")
+            case .container(let id): return request.with(container: id)
             }
         }
         return request
@@ -97,40 +91,36 @@ final class ContainerRoutes: Sendable {
 
     /// Returns nil for a request that the engine answers alone.
     private func reply(
-        _ request: APIRequest,
-        _ docker: DockerRequest,
+        _ request: ClientRequest,
         _ proxy: EngineProxy
     ) async throws -> DockerReply? {
         let standalone = swarm.networks.map {
             StandaloneRoutes(containers: $0.standalone, proxy: proxy, state: swarm.manager?.state)
         }
-        let name = docker.path.dropFirst().first ?? ""
-        switch (docker.method, docker.path.first, docker.path.count, docker.path.last ?? "") {
-        case ("GET", "containers", 2, "json"): return try await list(request, docker, proxy)
-        case ("GET", "containers", 3, "json"): return await inspect(name, request, proxy)
-        case ("GET", "system", 2, "df"): return await usage(request, proxy)
-        case ("POST", "containers", 2, "prune"): return try await proxy.prune(docker)
-        case ("POST", "containers", 2, "create"):
-            guard let body = Self.creation(docker) else { return nil }
+        switch request.route {
+        case .listContainers: return try await list(request, proxy)
+        case .container(let name, .inspect): return await inspect(name, request, proxy)
+        case .diskUsage: return await usage(request, proxy)
+        case .pruneContainers: return try await proxy.prune(request.docker)
+        case .createContainer:
+            guard let body = Self.creation(request) else { return nil }
             return try await standalone?.create(body, request)
-        case ("POST", "containers", 3, "start"), ("POST", "containers", 3, "restart"):
+        case .container(let name, .start), .container(let name, .restart):
             guard let container = await proxy.inspect(name) else { return nil }
             if let reply = try await standalone?.start(container, request) { return reply }
             return try await start(container, request, proxy)
-        case ("POST", "containers", 3, "stop"), ("DELETE", "containers", 2, _):
+        case .container(let name, .stop), .container(let name, .remove):
             return await standalone?.change(name, request, isRenaming: false)
-        case ("POST", "containers", 3, "rename"):
+        case .container(let name, .rename):
             return await standalone?.change(name, request, isRenaming: true)
-        case ("POST", "networks", 3, let action) where ["connect", "disconnect"].contains(action):
-            guard var body = try? JSONValue(parsing: docker.body, limits: .request) else {
-                return nil
-            }
+        case .connect(let name, let isConnecting):
+            guard var body = request.json else { return nil }
             if case .container(let id) = swarm.containers.resolve(
                 body["Container"]?.stringValue ?? ""
             ) {
                 body["Container"] = .string(id)
             }
-            return try await standalone?.connect(name, body, isConnecting: action == "connect")
+            return try await standalone?.connect(name, body, isConnecting: isConnecting)
         default: return nil
         }
     }
@@ -138,11 +128,11 @@ final class ContainerRoutes: Sendable {
     /// `docker start` and `docker restart` of a task, or of a container whose swarm network is gone.
     private func start(
         _ container: JSONValue,
-        _ request: APIRequest,
+        _ request: ClientRequest,
         _ proxy: EngineProxy
     ) async throws(DockerFault) -> DockerReply? {
         let isRunning = container["State"]?["Running"] == true
-        if isRunning, request.path.last == "start" { return nil }
+        if isRunning, case .container(_, .start) = request.route { return nil }
         guard swarm.containers.isTask(container) else {
             guard let network = GateLabel(of: container)?.network else { return nil }
             throw DockerFault(
@@ -158,22 +148,18 @@ final class ContainerRoutes: Sendable {
             )
         }
         // Its service replaces the task.
-        var request = request
-        (request.path, request.sentTarget) = (request.path.dropLast() + ["stop"], nil)
-        return await proxy.send(request)
+        return await proxy.send(request.with(action: "stop"))
     }
 
     // MARK: Descriptions
 
     private func list(
-        _ request: APIRequest,
-        _ docker: DockerRequest,
+        _ request: ClientRequest,
         _ proxy: EngineProxy
     ) async throws -> DockerReply {
-        let list = try ContainerList(docker)
+        let list = try ContainerList(request.docker)
         var request = request
-        request.sentTarget = nil
-        request.query = list.query.map { APIRequest.Parameter($0.name, $0.value) }
+        request.query = list.query
         let reply = await proxy.send(request)
         guard let listed = reply.json?.arrayValue else { return reply }
         let containers = swarm.containers
@@ -203,7 +189,7 @@ final class ContainerRoutes: Sendable {
 
     private func inspect(
         _ name: String,
-        _ request: APIRequest,
+        _ request: ClientRequest,
         _ proxy: EngineProxy
     ) async -> DockerReply {
         let reply = await proxy.send(request)
@@ -218,7 +204,7 @@ final class ContainerRoutes: Sendable {
     }
 
     /// `docker system df`.
-    private func usage(_ request: APIRequest, _ proxy: EngineProxy) async -> DockerReply {
+    private func usage(_ request: ClientRequest, _ proxy: EngineProxy) async -> DockerReply {
         let reply = await proxy.send(request)
         guard var usage = reply.json, let all = usage["Containers"]?.arrayValue else {
             return reply
@@ -229,14 +215,14 @@ final class ContainerRoutes: Sendable {
 
     /// `docker stats`, with the traffic of the interfaces that the engine does not know.
     private func stats(
-        _ request: APIRequest,
-        _ docker: DockerRequest,
+        _ name: String,
+        _ request: ClientRequest,
         _ proxy: EngineProxy
     ) async throws -> APIAnswer? {
-        guard swarm.networks != nil, let container = await proxy.inspect(docker.path[1]),
+        guard swarm.networks != nil, let container = await proxy.inspect(name),
             swarm.containers.knows(container), let id = container["Id"]?.stringValue
         else { return nil }
-        let call = try await proxy.begin(request, docker)
+        let call = try await proxy.begin(request)
         let head = try await call.head()
         let response = APIResponse(status: head.status, contentType: "application/json", body: [])
         return .stream(response) { output in

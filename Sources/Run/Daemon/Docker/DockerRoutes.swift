@@ -14,13 +14,6 @@ import SwarmCore
 
 /// Answers the `docker` command: `DockerAPI` decides, and this carries it out.
 struct DockerRoutes: Sendable {
-    /// Routes that say nothing of the swarm or the engine, and that every client asks first.
-    private static let open = [["_ping"], ["version"]]
-    /// The first words of routes that need the newest state; `info` has to be quick in any case.
-    private static let current: Set = [
-        "configs", "networks", "nodes", "secrets", "services", "swarm", "tasks",
-    ]
-
     private let swarm: SwarmService
     private let access: EngineAccess
     private let containers: ContainerRoutes
@@ -38,28 +31,42 @@ struct DockerRoutes: Sendable {
         remote = RemoteTasks(swarm)
     }
 
-    func answer(_ request: APIRequest, _ input: APIInput) async -> APIAnswer {
-        let docker: DockerRequest
+    /// How the server has to read the body of a request.
+    static func bodyMode(of request: APIRequest) -> APIBodyMode {
+        let route = DockerRoute(method: request.method, path: request.path)
+        return switch route.bodyMode(hasUpgrade: request.header("Upgrade") != nil) {
+        case .collected: .collected
+        case .streamed: .streamed
+        case .raw: .raw
+        }
+    }
+
+    func answer(_ http: APIRequest, _ input: APIInput) async -> APIAnswer {
         do throws(DockerFault) {
-            docker = try DockerRequest(request)
-            if !Self.open.contains(docker.path) { try access.check(request.peer) }
+            let request = try ClientRequest(http)
+            if !request.route.isOpen { try access.check(http.peer) }
+            return switch request.route.responder {
+            case .node, .swarm: await decide(request, input)
+            case .anyEngine, .localEngine: await pass(request, input)
+            }
         } catch {
             return whole(.failure(error))
         }
-        guard DockerAPI.concernsSwarm(docker.path) else {
-            return await pass(request, input)
-        }
+    }
+
+    private func decide(_ request: ClientRequest, _ input: APIInput) async -> APIAnswer {
+        let docker = request.docker
         let manager = swarm.manager
         var state = manager?.state ?? ClusterState()
         var isOutdated = false
-        if let manager, Self.current.contains(docker.path.first ?? "") {
+        if let manager, request.route.responder == .swarm {
             let newest = await manager.current(isWriting: docker.method != "GET")
             state = newest ?? manager.state
             isOutdated = newest == nil
         }
         var node = await swarm.node()
         if docker.method == "POST" { node.socketDirectories = swarm.host.around.socket.directories }
-        if docker.path == ["info"] { node.problems = await swarm.problems(of: node).map(\.text) }
+        if request.route == .info { node.problems = await swarm.problems(of: node).map(\.text) }
         node.zoneRule = MachineFacts.zoneRule
         var ids = IDGenerator(seed: KernelRandom.uint64())
         let answer = DockerAPI.answer(
@@ -87,7 +94,7 @@ struct DockerRoutes: Sendable {
             let all: [(any EventSource)?] = [manager?.events, swarm.networks?.tasks.events]
             var begin: (@Sendable () async throws -> HTTPCall)?
             if let engine = try? await swarm.engineLink.proxy(within: .seconds(3)) {
-                begin = { try await engine.begin(request, docker) }
+                begin = { try await engine.begin(request) }
             }
             if manager == nil, begin == nil { return await pass(request, input) }
             return SwarmEvents(
@@ -99,8 +106,8 @@ struct DockerRoutes: Sendable {
         case .engine: return await pass(request, input)
         case .merge(let merge):
             async let engine = (try? swarm.engineLink.proxy(within: merge.patience))?
-                .reply(to: request, docker, within: merge.patience)
-            if docker.path == ["info"], !node.containers.pauses.isEmpty {
+                .reply(to: request, within: merge.patience)
+            if request.route == .info, !node.containers.pauses.isEmpty {
                 async let pauses = (try? swarm.engineLink.proxy(within: merge.patience))?
                     .pauses(within: merge.patience)
                 let info = merge.reply(await engine, []).json ?? .null
@@ -142,17 +149,18 @@ struct DockerRoutes: Sendable {
 
     // MARK: The engine
 
-    private func pass(_ request: APIRequest, _ input: APIInput) async -> APIAnswer {
+    private func pass(_ request: ClientRequest, _ input: APIInput) async -> APIAnswer {
         do throws(DockerFault) {
             var request = request
-            let docker = try DockerRequest(request)
             // A manager needs no engine of its own to reach other nodes.
-            if let task = await remote.task(of: docker, { try? await swarm.engineLink.proxy() }) {
+            if let task = await remote.task(
+                of: request.route,
+                { try? await swarm.engineLink.proxy() }
+            ) {
                 guard task.node == swarm.manager?.node else {
-                    return try await remote.answer(request, docker, input, for: task)
+                    return try await remote.answer(request, input, for: task)
                 }
-                request.path[docker.namesVersion ? 2 : 1] = task.status.container?.id ?? ""
-                request.sentTarget = nil
+                request = request.with(container: task.status.container?.id)
             }
             return try await containers.answer(request, input, try await swarm.engineLink.proxy())
         } catch {

@@ -8,12 +8,11 @@ extension EngineProxy {
     static let timeout = Duration.seconds(600)
 
     /// Sends a request that was rewritten for an older engine, in place of the client's.
-    func reply(to older: OlderEngineRequest, of original: APIRequest) async -> DockerReply {
+    func reply(to older: OlderEngineRequest, of original: ClientRequest) async -> DockerReply {
         var request = original
-        request.sentTarget = nil
-        request.query = older.request.query.map { APIRequest.Parameter($0.name, $0.value) }
+        request.query = older.request.query
         request.body = older.request.body
-        let created = await reply(to: request, older.request, within: Self.timeout) ?? .noAnswer
+        let created = await send(request)
         guard created.status == 201, let id = created.json?["Id"]?.stringValue else {
             return created
         }
@@ -42,9 +41,8 @@ extension EngineProxy {
     }
 
     /// Passes on a user's request and returns the whole reply.
-    func send(_ request: APIRequest, within limit: Duration = timeout) async -> DockerReply {
-        guard let docker = try? DockerRequest(request) else { return .noAnswer }
-        return await reply(to: request, docker, within: limit) ?? .noAnswer
+    func send(_ request: ClientRequest, within limit: Duration = timeout) async -> DockerReply {
+        await reply(to: request, within: limit) ?? .noAnswer
     }
 
     func call(
@@ -56,6 +54,7 @@ extension EngineProxy {
     ) async -> DockerReply {
         var request = APIRequest(method: method, path: path, query: query, body: body?.bytes ?? [])
         if body != nil { request.headers = [APIHeader("Content-Type", "application/json")] }
+        guard let request = try? ClientRequest(request) else { return .noAnswer }
         return await send(request, within: limit)
     }
 }

@@ -32,9 +32,9 @@ final class RemoteTasks: Sendable {
     init(_ swarm: SwarmService) { self.swarm = swarm }
 
     /// The task that a request is for; nil if it is for a container of this node's engine.
-    func task(of docker: DockerRequest, _ proxy: () async -> EngineProxy?) async -> SwarmTask? {
+    func task(of route: DockerRoute, _ proxy: () async -> EngineProxy?) async -> SwarmTask? {
         guard let manager = swarm.manager,
-            let route = RemoteRoute(method: docker.method, path: docker.path)
+            route.responder == .anyEngine
         else { return nil }
         switch route {
         case .exec(let id, _):
@@ -44,22 +44,22 @@ final class RemoteTasks: Sendable {
         case .container(let name, _):
             guard let task = manager.state.task(ofContainer: name) else { return nil }
             return await proxy()?.inspect(name) == nil ? task : nil
+        default: return nil
         }
     }
 
     func answer(
-        _ request: APIRequest,
-        _ docker: DockerRequest,
+        _ request: ClientRequest,
         _ input: APIInput,
         for task: SwarmTask
     ) async throws(DockerFault) -> APIAnswer {
         let call = try await call(for: task)
-        let head = TaskCall.Head(request, docker, from: swarm.settings.machine.name)
+        let head = TaskCall.Head(request, from: swarm.settings.machine.name)
         swarm.host.around.logger.info(
             "request for a task on another node",
             metadata: [
                 "task": "\(task.displayName)", "request": "\(head.summary)",
-                "uid": "\(request.peer.map { "\($0.userID)" } ?? "")",
+                "uid": "\(request.http.peer.map { "\($0.userID)" } ?? "")",
             ]
         )
         return .raw { [self] output in

@@ -18,7 +18,7 @@ struct StandaloneRoutes: Sendable {
 
     // MARK: Creating
 
-    func create(_ body: JSONValue, _ request: APIRequest) async throws -> DockerReply? {
+    func create(_ body: JSONValue, _ request: ClientRequest) async throws -> DockerReply? {
         guard let wanted = StandaloneRequest(body) else { return nil }
         var (local, connections): ([JSONMember], [StandaloneContainer.Connection]) = ([], [])
         for network in wanted.networks {
@@ -33,7 +33,7 @@ struct StandaloneRoutes: Sendable {
         let engine = try await containers.engine()
         if engine.isPodman, !local.isEmpty { throw Self.podmanRefusal }
         let id = Self.newID()
-        var (request, user): (APIRequest, String?) = (request, nil)
+        var (request, user): (ClientRequest, String?) = (request, nil)
         do {
             request.body = try await containers.gates.add(to: body, of: id, isTask: false, engine)
                 .bytes
@@ -57,7 +57,7 @@ struct StandaloneRoutes: Sendable {
     // MARK: Starting and stopping
 
     /// Passes on a request that starts an inspected container, and answers once its program runs.
-    func start(_ container: JSONValue, _ request: APIRequest) async throws -> DockerReply? {
+    func start(_ container: JSONValue, _ request: ClientRequest) async throws -> DockerReply? {
         guard let record = container["Id"]?.stringValue.flatMap({ containers.byContainer[$0] })
         else { return nil }
         var reply: DockerReply?
@@ -86,7 +86,7 @@ struct StandaloneRoutes: Sendable {
     }
 
     /// Passes on a request that stops, renames or removes a container, and lets its networks follow.
-    func change(_ name: String, _ request: APIRequest, isRenaming: Bool) async -> DockerReply? {
+    func change(_ name: String, _ request: ClientRequest, isRenaming: Bool) async -> DockerReply? {
         guard !containers.byContainer.isEmpty, let container = await proxy.inspect(name),
             let record = container["Id"]?.stringValue.flatMap({ containers.byContainer[$0] })
         else { return nil }

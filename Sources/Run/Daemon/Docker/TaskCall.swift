@@ -31,11 +31,11 @@ struct TaskCall: Sendable {
         /// Missing if the manager expects the call to end with the reply.
         var keepsCall: Bool? = true
 
-        init(_ request: APIRequest, _ docker: DockerRequest, from manager: String) {
-            let mode = EngineProxy.bodyMode(of: request)
+        init(_ client: ClientRequest, from manager: String) {
+            let (request, docker, mode) = (client.http, client.docker, client.bodyMode)
             self.manager = manager
             (method, version, path) = (
-                request.isHead ? "HEAD" : request.method, "\(docker.version)", docker.path
+                client.method, "\(docker.version)", docker.path
             )
             query = String(request.target.drop { $0 != "?" })
             (isRaw, isChunked) = (mode == .raw, mode == .streamed && request.method == "PUT")
@@ -51,9 +51,16 @@ struct TaskCall: Sendable {
         }
 
         var summary: String { "\(method) \(path.first ?? "") \(path.last ?? "")" }
-        var createsExec: Bool { path.last == "exec" }
+        var route: DockerRoute { DockerRoute(method: method, path: path) }
+        var createsExec: Bool { if case .container(_, .exec) = route { true } else { false } }
+
         /// Whether the reply is small and no stream.
-        var isShort: Bool { createsExec || path.last == "json" }
+        var isShort: Bool {
+            switch route {
+            case .container(_, .exec), .container(_, .inspect), .exec(_, .inspect): true
+            default: false
+            }
+        }
     }
 
     let around: SwarmHost.Surroundings
@@ -142,12 +149,13 @@ struct TaskCall: Sendable {
     ) async throws -> String {
         let refusal = NodeFault(.failed, "this request is not allowed for a task on another node")
         guard let version = DockerVersion(head.version), !head.query.contains(" "),
-            head.query.first ?? "?" == "?"
+            head.query.first ?? "?" == "?", head.route.responder == .anyEngine,
+            let action = head.path.last
         else { throw refusal }
-        switch RemoteRoute(method: head.method, path: head.path) {
-        case .container(_, let action):
+        switch head.route {
+        case .container:
             return "/v\(version)/containers/\(container)/\(action)\(head.query)"
-        case .exec(let id, let action):
+        case .exec(let id, _):
             let reply = try await http.send(
                 HTTPRequest("GET", "/exec/\(id)/json"),
                 timeoutMilliseconds: 10_000
@@ -158,7 +166,7 @@ struct TaskCall: Sendable {
                         == container
             else { throw refusal }
             return "/v\(version)/exec/\(id)/\(action)\(head.query)"
-        case nil: throw refusal
+        default: throw refusal
         }
     }
 }
