@@ -177,13 +177,14 @@ let package = Package(
             swiftSettings: house,
             plugins: ["GateCompiler"]
         ),
+        system("Waiting", ["LinuxSystem"]),
         system("OpenSSL", ["COpenSSL", "LinuxSystem"]),
         system("HTTPClient", [nioCore, nioEmbedded, nioPosix, nioHTTP1]),
         system("Journal", ["LinuxSystem", "JournalWire", "OpenSSL", "Base"]),
         system("LDNS", ["CLDNS", "Base"]),
 
         // Shell: drives engines; no policy.
-        shell("NameServer", ["LinuxSystem", "DNSWire", "Names", "Base"]),
+        shell("NameServer", ["LinuxSystem", "DNSWire", "Names", "Base", logging]),
         shell("GossipNode", ["LinuxSystem", "GossipWire", "Gossip", "OpenSSL", "Base"]),
         shell(
             "RaftNode",
@@ -229,7 +230,7 @@ let package = Package(
                 "JSONWire", "Containers", "Gossip", "GossipWire", "GossipNode", "ClusterWire",
                 "Agent", "ClusterPort", "DataPlane", "DockerWire", "HTTPClient", "Journal",
                 "JournalWire", "Manager", "OpenSSL", "Overlay", "Raft", "RaftNode", "SwarmCore",
-                "Configuration", "Gate", "Node", "NodeStore", logging, unixSignals,
+                "Configuration", "Gate", "Node", "NodeStore", "Waiting", logging, unixSignals,
             ],
             path: "Sources/Run/Daemon",
             swiftSettings: house
@@ -355,7 +356,7 @@ let package = Package(
             [
                 "Agent", "Daemon", "Base", "Gossip", "GossipNode", "HTTPAPI", "Harness",
                 "LinuxSystem", "Manager", "Names", "SwarmCore", "Configuration", "Node",
-                "NodeStore", logging,
+                "NodeStore", "Waiting", logging,
             ]
         ),
         tests("JSONWire", ["JSONWire"]),

@@ -4,6 +4,7 @@ import Harness
 import Names
 import Node
 import Testing
+import Waiting
 
 @testable import Daemon
 

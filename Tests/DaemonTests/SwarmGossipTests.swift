@@ -8,6 +8,7 @@ import Names
 import Node
 import SwarmCore
 import Testing
+import Waiting
 
 @testable import Daemon
 

@@ -8,6 +8,7 @@ import Logging
 import Names
 import Node
 import SwarmCore
+import Waiting
 
 @testable import Daemon
 

@@ -6,6 +6,7 @@ import LinuxSystem
 import Logging
 import NameServer
 import Names
+import Waiting
 
 /// The node's state on the control thread, and the only place where it changes.
 ///

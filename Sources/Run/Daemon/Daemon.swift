@@ -11,6 +11,7 @@ import Names
 import Node
 import NodeStore
 import UnixSignals
+import Waiting
 
 /// Runs the daemon: loads the configuration, starts all services, prints `ready`, and stops them
 /// in order.

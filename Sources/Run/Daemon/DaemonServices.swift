@@ -4,6 +4,7 @@ import LinuxSystem
 import Logging
 import NameServer
 import UnixSignals
+import Waiting
 
 /// The tasks that run from the daemon's start until SIGTERM or SIGINT.
 struct DaemonServices {

@@ -70,9 +70,8 @@ package final class Ending: Sendable {
                 giveUp(step)
                 return
             }
-            let left = Int32(clamping: deadline.milliseconds(since: now) + 1)
             // epoll_wait only fails for an invalid descriptor, and ours is valid.
-            guard (try? poller.wait(milliseconds: left, into: &events)) != nil else { return }
+            guard (try? poller.wait(until: deadline, into: &events)) != nil else { return }
         }
     }
 }

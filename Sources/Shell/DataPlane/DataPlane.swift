@@ -207,20 +207,26 @@ package final class DataPlane: Sendable {
     ///
     /// Some seconds pass before that, in which its addresses refuse connections; its namespace may
     /// lose its name and its last process at once. `repair` tells what could not be removed.
-    package func detach(_ container: OverlayID) async -> [OverlayProblem] {
+    /// `afterwards` is called when that time is over.
+    package func detach(
+        _ container: OverlayID,
+        afterwards: @escaping @Sendable () async -> Void = {}
+    ) async -> [OverlayProblem] {
         let path = tables.containers.first { $0.id == container }?.namespace
         let known = state.withLock { $0.held.removeValue(forKey: container) }
-        guard let held = path.flatMap({ known ?? (try? HeldNamespace($0)) }) else {
-            return await change { tables in tables.containers.removeAll { $0.id == container } }
-        }
+        let held = path.flatMap { known ?? (try? HeldNamespace($0)) }
         Task {
             // Only a cancellation ends the sleep early.
             try? await Task.sleep(for: .milliseconds(AttachedContainer.lingerMilliseconds))
             // The node may have left its swarm, or the container may run again.
             if state.withLock({ $0.isRetired }) { return }
-            if tables.containers.contains(where: { $0.namespace == held.path }) {
+            if let held, tables.containers.contains(where: { $0.namespace == held.path }) {
                 _ = await change { $0.containers.removeAll { $0.namespace == held.path } }
             }
+            await afterwards()
+        }
+        guard let held else {
+            return await change { tables in tables.containers.removeAll { $0.id == container } }
         }
         return await change { tables in
             for place in tables.containers.indices where tables.containers[place].id == container {

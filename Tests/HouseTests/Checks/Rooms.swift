@@ -28,6 +28,7 @@ enum Rooms {
         "Journal": ["LinuxSystem", "JournalWire", "OpenSSL"],
         "LDNS": ["CLDNS"],
         "OpenSSL": ["COpenSSL", "LinuxSystem"],
+        "Waiting": ["LinuxSystem"],
         // Shell
         "Containers": ["LinuxSystem", "Names"],
         "NameServer": ["LinuxSystem", "DNSWire", "Names"],

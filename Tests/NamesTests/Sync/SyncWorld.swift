@@ -205,6 +205,7 @@ final class SyncWorld {
                 }
                 observe(machine)
             case .audited(let differences): audits.append(differences)
+            case .save: break
             case .replaceIdentity:
                 note("n\(machine.place) takes a new id")
                 machine.id = (0..<16).map { _ in UInt8(below(256)) }

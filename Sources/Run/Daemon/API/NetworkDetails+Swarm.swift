@@ -4,6 +4,7 @@ import HTTPAPI
 import Node
 import Overlay
 import SwarmCore
+import Waiting
 
 extension SwarmService {
     /// Adds what the swarm and the kernel know of a network.

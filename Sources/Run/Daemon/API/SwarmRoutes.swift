@@ -4,6 +4,7 @@ import HTTPAPI
 import JSONWire
 import Node
 import SwarmCore
+import Waiting
 
 /// Answers `/waggle/v1/swarm`: backups, the way back to a restored manager, and troubleshooting.
 struct SwarmRoutes: Sendable {

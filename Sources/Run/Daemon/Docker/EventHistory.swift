@@ -2,6 +2,7 @@ import DockerWire
 import Manager
 import SwarmCore
 import Synchronization
+import Waiting
 
 /// The latest changes of the swarm's objects, for `docker events`.
 final class EventHistory: EventSource {

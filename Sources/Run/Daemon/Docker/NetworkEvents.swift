@@ -2,6 +2,7 @@ import DockerWire
 import Manager
 import SwarmCore
 import Synchronization
+import Waiting
 
 /// Events that a node keeps for `docker events`.
 protocol EventSource: Sendable {

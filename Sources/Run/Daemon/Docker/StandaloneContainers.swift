@@ -9,6 +9,7 @@ import NodeStore
 import Overlay
 import SwarmCore
 import Synchronization
+import Waiting
 
 /// This node's containers outside of services that are on networks of the swarm.
 ///
@@ -325,21 +326,7 @@ final class StandaloneContainers: Sendable {
     private func wait<Value: Sendable>(
         for find: @escaping @Sendable (Content) -> Value?
     ) async -> Value? {
-        await withTaskGroup(of: Value?.self) { [content] group in
-            group.addTask {
-                for await content in content.values() {
-                    if let value = find(content) { return value }
-                }
-                return nil
-            }
-            group.addTask {
-                // The limit for an answer; a cancellation ends it early.
-                try? await Task.sleep(for: Self.timeout)
-                return nil
-            }
-            defer { group.cancelAll() }
-            return await group.next() ?? nil
-        }
+        await content.first(within: Self.timeout, find)
     }
 }
 

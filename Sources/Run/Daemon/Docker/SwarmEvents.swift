@@ -5,6 +5,7 @@ import HTTPClient
 import JSONWire
 import Manager
 import SwarmCore
+import Waiting
 
 /// The events of the swarm and of this node's container engine, as one stream.
 struct SwarmEvents: Sendable {

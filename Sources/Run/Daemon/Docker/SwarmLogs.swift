@@ -6,6 +6,7 @@ import HTTPClient
 import JSONWire
 import Manager
 import SwarmCore
+import Waiting
 
 /// The output of a service's or a task's containers on all nodes, as one stream.
 ///

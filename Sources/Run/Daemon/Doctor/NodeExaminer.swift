@@ -10,6 +10,7 @@ import Node
 import NodeStore
 import Overlay
 import SwarmCore
+import Waiting
 
 /// This node's part in `waggle doctor`: it reads its machine, and probes other nodes.
 ///

@@ -5,6 +5,7 @@ import Node
 import Overlay
 import SwarmCore
 import Synchronization
+import Waiting
 
 /// Runs the probes of `PathWatch`, and keeps connections away from the paths that are broken.
 final class PathMonitor: Sendable {

@@ -92,6 +92,7 @@ extension ControlState {
             case .peers(let peers): gossip.readers.peers(peers)
             case .backends(let backends): gossip.readers.backends(backends)
             case .audited(let differences): gossip.readers.endAudits(differences)
+            case .save: gossip.service?.save()
             case .replaceIdentity: gossip.readers.replaceIdentity()
             case .warning(let text, let details):
                 logger.warning("\(text)", metadata: details.mapValues { .string($0) })

@@ -1,6 +1,7 @@
 import Base
 import Gossip
 import Names
+import Waiting
 
 /// What a swarm adds to the gossip tables.
 ///
@@ -45,20 +46,6 @@ extension GossipControl {
                 let kept = peers.filter { keys.contains($0.key) }
                 swarm.peers[id] = kept.isEmpty ? nil : kept
             }
-        }
-    }
-
-    /// Takes a container's address back later, unless it is in use again by then.
-    func removeOwnPeer(
-        _ endpoint: String,
-        on network: String,
-        after delay: Duration,
-        unless isInUse: @escaping @Sendable () -> Bool
-    ) {
-        Task {
-            // Until then, other nodes still send to the address.
-            try await Task.sleep(for: delay)
-            if !isInUse() { try await removeOwnPeer(endpoint, on: network) }
         }
     }
 

@@ -7,6 +7,7 @@ import Logging
 import Names
 import Node
 import Synchronization
+import Waiting
 
 /// The daemon's gossip: that of the configuration, which a swarm replaces while it lasts.
 ///

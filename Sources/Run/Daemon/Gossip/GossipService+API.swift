@@ -5,6 +5,7 @@ import GossipWire
 import HTTPAPI
 import JSONWire
 import LinuxSystem
+import Waiting
 
 /// Answers the API's requests about the gossip cluster.
 extension GossipService {
@@ -92,15 +93,10 @@ extension GossipService {
         let isV4Only = !node.endpoint.address.isV6
         for seed in seeds {
             guard case .host(let name, _) = seed else { continue }
-            let outcome = Outcome<Bool>()
-            HostNames.resolve(name, isV4Only: isV4Only) { outcome.settle(!$0.isEmpty) }
-            // A stopping daemon does not wait for DNS.
-            let isKnown = await withTaskCancellationHandler {
-                await outcome.value
-            } onCancel: {
-                outcome.settle(true)
-            }
-            if !isKnown { return name }
+            let outcome = Watched<Bool?>(nil)
+            HostNames.resolve(name, isV4Only: isV4Only) { outcome.publish(!$0.isEmpty) }
+            // A cancellation ends the stream, so a stopping daemon does not wait for DNS.
+            if await outcome.values().first(where: { $0 != nil }) == false { return name }
         }
         return nil
     }

@@ -7,6 +7,7 @@ import LinuxSystem
 import Logging
 import Names
 import Synchronization
+import Waiting
 
 /// The gossip service of a daemon: its node, its files and its pending requests.
 ///
@@ -30,7 +31,6 @@ final class GossipService: Sendable {
     private let earlierMembers: [SeedAddress]
     private let overdue = Overdue()
     private let clocks: TableClocks?
-    private let keeping: Task<Void, Never>?
     private let logger: Logger
     private let warnings: [String]
     /// This node's id, the same in all its runs; nil in a serf cluster.
@@ -87,11 +87,9 @@ final class GossipService: Sendable {
         isOfSwarm = plan.isOfSwarm
         run = plan.run
         earlierMembers = plan.earlierMembers
-        let clocks =
+        clocks =
             plan.hasTables
             ? TableClocks(files, node, isOfSwarm: plan.isOfSwarm, logger) : nil
-        self.clocks = clocks
-        keeping = clocks.map { clocks in Task { await clocks.run() } }
         tableSync.open(keys)
         let told = plan.settings.advertised ?? node.endpoint
         let port = told.port == 0 ? node.endpoint.port : told.port
@@ -103,28 +101,26 @@ final class GossipService: Sendable {
         node.join(plan.join + plan.earlierMembers)
     }
 
+    /// Begins to save the tables' clocks and the addresses of some members.
+    func save() { if let clocks { Task { await clocks.keep(isFinal: false) } } }
+
     /// Stops gossip.
     ///
     /// First announces that the node leaves (`isLeaving`) or that it will return, for at most
     /// `farewellSeconds`.
     func end(isLeaving: Bool) async {
-        let outcome = Outcome<Bool>()
+        let outcome = Watched<Bool?>(nil)
         if isLeaving {
-            node.leave { _ in outcome.settle(true) }
+            node.leave { _ in outcome.publish(true) }
         } else {
-            node.announceRestart { _ in outcome.settle(true) }
+            node.announceRestart { _ in outcome.publish(true) }
         }
-        // A timeout for the answer, cancelled when the answer arrives.
-        let timeout = Task {
-            try? await Task.sleep(for: .seconds(Self.farewellSeconds))
-            outcome.settle(false)
-        }
-        if await !outcome.value {
+        // A task of its own: a caller that was cancelled has to wait too.
+        let waiting = Task { await outcome.first(within: .seconds(Self.farewellSeconds)) { $0 } }
+        if await waiting.value == nil {
             let what = isLeaving ? "has left" : "will be back"
             logger.warning("the gossip cluster may not know that this node \(what)")
         }
-        timeout.cancel()
-        keeping?.cancel()
         await clocks?.keep(isFinal: true)
         node.stop()
     }
@@ -133,13 +129,10 @@ final class GossipService: Sendable {
     ///
     /// The waiting task can be cancelled.
     func leave() async throws(GossipNodeError) {
-        let outcome = Outcome<Result<Void, GossipNodeError>>()
-        node.leave { outcome.settle($0) }
-        try await withTaskCancellationHandler {
-            await outcome.value
-        } onCancel: {
-            outcome.settle(.failure(.stopped))
-        }.get()
+        let outcome = Watched<Result<Void, GossipNodeError>?>(nil)
+        node.leave { outcome.publish($0) }
+        for await case let result? in outcome.values() { return try result.get() }
+        throw .stopped
     }
 
     /// Current counters; nil when the node has stopped.

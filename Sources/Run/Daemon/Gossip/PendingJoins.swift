@@ -1,5 +1,6 @@
 package import Base
 import Synchronization
+import Waiting
 
 /// Join requests without an answer yet.
 ///
@@ -27,7 +28,7 @@ package final class PendingJoins: Sendable {
         let number: UInt64
         var pending: [SeedAddress]
         var isAsked = false
-        let outcome: Outcome<Answer>
+        let outcome: Watched<Answer?>
 
         /// The answer to the request after this result; nil if others are pending.
         mutating func receive(_ address: SeedAddress, _ fate: Fate) -> Answer? {
@@ -60,7 +61,7 @@ package final class PendingJoins: Sendable {
         seconds: Int64,
         ask: () -> Void
     ) async -> Answer {
-        let outcome = Outcome<Answer>()
+        let outcome = Watched<Answer?>(nil)
         let number = state.withLock { state in
             state.nextNumber += 1
             state.waiters.append(
@@ -70,17 +71,7 @@ package final class PendingJoins: Sendable {
         }
         defer { state.withLock { state in state.waiters.removeAll { $0.number == number } } }
         ask()
-        let timeout = Task {
-            try? await Task.sleep(for: .seconds(seconds))
-            outcome.settle(.silent)
-        }
-        defer { timeout.cancel() }
-        // A stopping daemon does not wait for other nodes.
-        return await withTaskCancellationHandler {
-            await outcome.value
-        } onCancel: {
-            outcome.settle(.silent)
-        }
+        return await outcome.first(within: .seconds(seconds)) { $0 } ?? .silent
     }
 
     /// Passes the result for an address to all requests that contain it.
@@ -88,7 +79,7 @@ package final class PendingJoins: Sendable {
         state.withLock { state in
             for index in state.waiters.indices {
                 guard let answer = state.waiters[index].receive(address, fate) else { continue }
-                state.waiters[index].outcome.settle(answer)
+                state.waiters[index].outcome.change { $0 = $0 ?? answer }
             }
         }
     }

@@ -10,7 +10,7 @@ import Logging
 /// Other nodes would ignore a run with lower times until it had caught up.
 struct TableTimes: Hashable, Sendable {
     /// Margin above the last saved times; it is far more than a killed run can have used since,
-    /// because runs save them every `TableClocks.seconds`.
+    /// because runs save them every `TableSync.Rules.savePeriod`.
     private static let unkeptMax: UInt64 = 1 << 20
 
     var networks: UInt64
@@ -35,10 +35,8 @@ extension TableTimes {
     }
 }
 
-/// Saves the tables' clocks periodically, and in a swarm where some of the members are.
+/// Saves the tables' clocks, and in a swarm where some of the members are.
 actor TableClocks {
-    /// Interval between saves.
-    static let seconds: Int64 = 5
     /// The maximum number of addresses, by which the next start finds the others again.
     private static let membersMax = 8
     /// The saves after which the members are compared in any case.
@@ -59,14 +57,6 @@ actor TableClocks {
         self.logger = logger
     }
 
-    /// Saves them until the task is cancelled.
-    func run() async {
-        while !Task.isCancelled {
-            await keep(isFinal: false)
-            try? await Task.sleep(for: .seconds(Self.seconds))
-        }
-    }
-
     /// Saves their current values.
     ///
     /// `isFinal` means that the node sends nothing afterwards.
@@ -76,7 +66,7 @@ actor TableClocks {
         else { return }
         if isOfSwarm { await keepMembers(alive: counts.alive) }
         let times = TableTimes(tables, isFinal: isFinal)
-        if times == kept { return }
+        if times == kept || kept?.isFinal == true { return }
         do throws(SystemError) {
             try files.keep(times)
             kept = times

@@ -6,6 +6,7 @@ import Logging
 import Names
 import Node
 import Overlay
+import Waiting
 
 /// Leads virtual addresses that were added by hand to their backends, while `overlay.balance` is
 /// true.

@@ -1,5 +1,6 @@
 import Base
 import Names
+import Waiting
 
 /// Services on networks that no swarm connects, and the containers that reach them.
 ///

@@ -6,6 +6,7 @@ import LinuxSystem
 import Overlay
 import SwarmCore
 import Synchronization
+import Waiting
 
 /// Gives new containers the gate, and opens it.
 ///

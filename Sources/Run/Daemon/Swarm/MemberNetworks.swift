@@ -11,6 +11,7 @@ import NodeStore
 import Overlay
 import SwarmCore
 import Synchronization
+import Waiting
 
 /// Carries out the jobs of `NetworkUpkeep` with the data plane and gossip, and passes on their news.
 final class MemberNetworks: NodeNetworks {

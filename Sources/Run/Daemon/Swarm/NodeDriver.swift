@@ -9,6 +9,7 @@ package import NodeStore
 package import Overlay
 package import SwarmCore
 import Synchronization
+import Waiting
 
 /// What a node needs of its machine beside the container engine.
 package protocol NodeHost: Sendable {

@@ -7,6 +7,7 @@ import Manager
 import Node
 import NodeStore
 import SwarmCore
+import Waiting
 
 /// The node's thread: it passes inputs to the engine and carries out its outputs.
 ///

@@ -5,6 +5,7 @@ import Logging
 import Node
 import NodeStore
 import SwarmCore
+import Waiting
 
 /// The agent and the networks of a running node, and the tasks in which they work.
 final class NodeParts: Sendable {

@@ -9,6 +9,7 @@ import NodeStore
 import Raft
 import RaftNode
 import SwarmCore
+import Waiting
 
 /// Carries out the steps and chores of `NodeLifecycle`, each in a task.
 struct NodeSteps: Sendable {

@@ -9,6 +9,7 @@ import NodeStore
 import Overlay
 import SwarmCore
 import Synchronization
+import Waiting
 
 /// This machine as the host of a node: its kernel, its gossip and its names.
 final class SwarmHost: NodeHost {

@@ -11,6 +11,7 @@ import Raft
 import RaftNode
 import SwarmCore
 import Synchronization
+import Waiting
 
 /// What a node does as a manager of its swarm: its part in the consensus, the leader's work, port
 /// 2377, and the newest state.

@@ -11,6 +11,7 @@ import Node
 import Overlay
 import SwarmCore
 import Synchronization
+import Waiting
 
 /// This node's part in a swarm, for the daemon and its routes.
 final class SwarmService: Sendable {

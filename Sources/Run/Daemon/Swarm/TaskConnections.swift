@@ -12,6 +12,7 @@ import NodeStore
 import Overlay
 import SwarmCore
 import Synchronization
+import Waiting
 
 /// Carries out a `TaskPlan` for a task or a standalone container: interfaces by the data plane, a
 /// resolver and names by `TaskNames`.
@@ -282,19 +283,13 @@ final class TaskConnections: Sendable {
             let addresses = interfaces.map { IPAddress.v4($0.address.address) }
             NameFiles.remove(addresses, in: process)
         }
-        _ = await plane.detach(OverlayID(task))
+        // Its addresses refuse connections for a while, so other nodes keep their way to them.
+        _ = await plane.detach(OverlayID(task)) { [self] in
+            try? await withdraw(interfaces, of: task)
+        }
         try folders.empty(task)
         events.disconnect(task)
         if let process { PauseContainer.end(process) }
-        // Its addresses refuse connections for a while, so other nodes keep their way to them.
-        for network in interfaces.map(\.network) {
-            await around.gossip.removeOwnPeer(
-                "\(task).\(network)",
-                on: "\(network)",
-                after: .milliseconds(AttachedContainer.lingerMilliseconds),
-                unless: { [self] in networks(of: task).contains(network) }
-            )
-        }
     }
 
     private func networks(of task: TaskID) -> [OverlayID] {

@@ -4,6 +4,7 @@ import Names
 import Node
 import SwarmCore
 import Synchronization
+import Waiting
 
 /// The resolvers and names of a node's containers, which the control thread keeps.
 ///

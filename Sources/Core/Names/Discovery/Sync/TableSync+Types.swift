@@ -5,6 +5,7 @@ extension TableSync {
     /// Times in milliseconds.
     package struct Rules: Sendable {
         package var auditPeriod: UInt64 = 60_000
+        package var savePeriod: UInt64 = 5_000
         /// How long the kernel keeps the containers of nodes that do not answer after a start.
         package var patience: UInt64 = 10_000
         /// Before a new id is asked for again.
@@ -59,6 +60,8 @@ extension TableSync {
         case audited(Int?)
         /// Another machine has this node's id: store a new one, and start gossip again.
         case replaceIdentity
+        /// Store the tables' clocks and the members' addresses for the next run.
+        case save
         case warning(String, details: [String: String])
     }
 

@@ -33,6 +33,7 @@ package struct TableSync: ~Copyable {
     var listings: UInt64 = 0
     var audit: (number: UInt64, comparison: TableAudit)?
     var nextAudit: Moment?
+    private var nextSave: Moment?
     var faults = Faults()
     var shown = Shown()
     var turn = Turn()
@@ -89,6 +90,7 @@ package struct TableSync: ~Copyable {
         turn.effect.merge(registry.degrade(members.returning.takeDue(at: now)))
         if let end = shown.patientUntil, end <= now { losePatience() }
         if let due = nextAudit, due <= now { beginAudit(isComplete: false, at: now) }
+        if let due = nextSave, due <= now { save(at: now) }
         if let due = faults.nextIdentity, due <= now {
             faults.nextIdentity = now.advanced(milliseconds: rules.retry)
             put(.replaceIdentity)
@@ -99,8 +101,11 @@ package struct TableSync: ~Copyable {
     /// When to call `wake`; nil if nothing is pending.
     package var nextWake: Moment? {
         if !backlog.isEmpty { return .zero }
-        return [members.returning.nextWake, shown.patientUntil, nextAudit, faults.nextIdentity]
-            .compactMap { $0 }.min()
+        return [
+            members.returning.nextWake, shown.patientUntil, nextAudit, nextSave,
+            faults.nextIdentity,
+        ]
+        .compactMap { $0 }.min()
     }
 
     /// Removes and returns the oldest pending output.
@@ -123,7 +128,13 @@ package struct TableSync: ~Copyable {
         run = new
         nextAudit = now.advanced(milliseconds: rules.auditPeriod)
         if new.expectsOthers { shown.patientUntil = now.advanced(milliseconds: rules.patience) }
+        save(at: now)
         announceAll(of: registry)
+    }
+
+    private mutating func save(at now: Moment) {
+        nextSave = now.advanced(milliseconds: rules.savePeriod)
+        put(.save)
     }
 
     /// The names of other nodes leave the answers; the kernel keeps its peers for the next run.
@@ -135,6 +146,7 @@ package struct TableSync: ~Copyable {
         }
         turn.peers.formUnion(tables.keys)
         turn.hasAllBackends = true
+        nextSave = nil
         (run, tables, backlog, nextAudit, faults) = (nil, [:], [], nil, Faults())
     }
 

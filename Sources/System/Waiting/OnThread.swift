@@ -1,7 +1,7 @@
 import LinuxSystem
 
 /// Runs code that waits for the disk outside of Swift's own threads.
-func onThread<Value: Sendable, Failure>(
+package func onThread<Value: Sendable, Failure>(
     _ body: @escaping @Sendable () throws(Failure) -> Value
 ) async throws(Failure) -> Value {
     let result: Result<Value, Failure> = await withCheckedContinuation { continuation in

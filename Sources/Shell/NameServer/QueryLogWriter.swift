@@ -1,13 +1,12 @@
 import Base
 import DNSWire
-import LinuxSystem
-import Logging
-import NameServer
+package import LinuxSystem
+package import Logging
 import Synchronization
 
 /// Writes the query log on its own thread, so that a blocked log delays neither the workers nor
 /// the control thread.
-final class QueryLogWriter: Sendable {
+package final class QueryLogWriter: Sendable {
     /// Maximum delay of an entry.
     private static let pauseMilliseconds: Int32 = 100
     /// Minimum interval between warnings about dropped entries.
@@ -20,7 +19,8 @@ final class QueryLogWriter: Sendable {
     private let thread = Mutex<PinnedThread?>(nil)
 
     /// Starts to write the query log of the server's workers; nil if it is disabled.
-    static func start(for server: NameServer, _ logger: Logger) throws(SystemError) -> Self? {
+    package static func start(for server: NameServer, _ logger: Logger) throws(SystemError) -> Self?
+    {
         if server.queryLogs.isEmpty { return nil }
         let writer = Self(server, logger, try WakeSignal())
         let thread = try PinnedThread(name: "waggle-queries") { writer.run() }
@@ -35,7 +35,7 @@ final class QueryLogWriter: Sendable {
     }
 
     /// Writes the remaining entries and ends the thread.
-    func stop() {
+    package func stop() {
         isStopping.store(true, ordering: .relaxed)
         signal.raise()
         thread.withLock { $0 }?.join()

@@ -10,12 +10,12 @@ package final class Watched<Value: Sendable>: Sendable {
 
     private let content: Mutex<Content>
 
-    init(_ value: Value) { content = Mutex(Content(value: value)) }
+    package init(_ value: Value) { content = Mutex(Content(value: value)) }
 
     package var value: Value { content.withLock { $0.value } }
 
     /// The current value and each later one; a slow reader gets the newest only.
-    func values() -> AsyncStream<Value> {
+    package func values() -> AsyncStream<Value> {
         let (stream, continuation) = AsyncStream.makeStream(
             of: Value.self,
             bufferingPolicy: .bufferingNewest(1)
@@ -32,10 +32,10 @@ package final class Watched<Value: Sendable>: Sendable {
         return stream
     }
 
-    func publish(_ value: Value) { change { $0 = value } }
+    package func publish(_ value: Value) { change { $0 = value } }
 
     /// Changes the value in one step.
-    func change(_ body: (inout Value) -> Void) {
+    package func change(_ body: (inout Value) -> Void) {
         // Yield under the lock, so that readers get the changes in their order.
         content.withLock { content in
             body(&content.value)
@@ -43,8 +43,22 @@ package final class Watched<Value: Sendable>: Sendable {
         }
     }
 
+    /// The first result of `find` that is not nil, for the current value or a later one.
+    ///
+    /// Returns nil after the limit, and in a task that is cancelled.
+    package func first<Found: Sendable>(
+        within limit: Duration,
+        _ find: @escaping @Sendable (Value) -> Found?
+    ) async -> Found? {
+        if let found = find(value) { return found }
+        return await withTimeout(limit) { [self] in
+            for await value in values() { if let found = find(value) { return found } }
+            return nil
+        }
+    }
+
     /// Ends the streams of all readers.
-    func close() {
+    package func close() {
         let readers = content.withLock { content in
             defer { content.readers = [:] }
             return Array(content.readers.values)
