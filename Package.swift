@@ -224,13 +224,24 @@ let package = Package(
             swiftSettings: house
         ),
         .target(
+            name: "Routes",
+            dependencies: [
+                "Agent", "Base", "ClusterPort", "DataPlane", "DockerWire", "Gate", "HTTPAPI",
+                "HTTPClient", "JSONWire", "LinuxSystem", "Manager", "Names", "Node", "NodeStore",
+                "Overlay", "SwarmCore", "Waiting", logging,
+            ],
+            path: "Sources/Run/Routes",
+            swiftSettings: house
+        ),
+        .target(
             name: "Daemon",
             dependencies: [
                 "Base", "Names", "DNSWire", "LinuxSystem", "LDNS", "NameServer", "HTTPAPI",
                 "JSONWire", "Containers", "Gossip", "GossipWire", "GossipNode", "ClusterWire",
                 "Agent", "ClusterPort", "DataPlane", "DockerWire", "HTTPClient", "Journal",
                 "JournalWire", "Manager", "OpenSSL", "Overlay", "Raft", "RaftNode", "SwarmCore",
-                "Configuration", "Gate", "Node", "NodeStore", "Waiting", logging, unixSignals,
+                "Configuration", "Gate", "Node", "NodeStore", "Routes", "Waiting", logging,
+                unixSignals,
             ],
             path: "Sources/Run/Daemon",
             swiftSettings: house
@@ -357,6 +368,14 @@ let package = Package(
                 "Agent", "Daemon", "Base", "Gossip", "GossipNode", "HTTPAPI", "Harness",
                 "LinuxSystem", "Manager", "Names", "SwarmCore", "Configuration", "Node",
                 "NodeStore", "Waiting", logging,
+            ]
+        ),
+        tests(
+            "Routes",
+            [
+                "Agent", "Base", "ClusterPort", "Daemon", "DataPlane", "DockerWire", "HTTPAPI",
+                "HTTPClient", "InProcess", "JSONWire", "LinuxSystem", "Names", "Node", "NodeStore",
+                "Overlay", "Routes", "SimulatedEngine", "SwarmCore", "Waiting", logging,
             ]
         ),
         tests("JSONWire", ["JSONWire"]),

@@ -10,6 +10,7 @@ import NameServer
 import Names
 import Node
 import NodeStore
+import Routes
 import UnixSignals
 import Waiting
 
@@ -53,7 +54,7 @@ package struct Daemon: Sendable {
         }
         let gossip = GossipControl(loop: loop, logger: logger)
         let engine = configuration.engine.socketPath(besides: sockets.paths)
-        let swarm: SwarmService
+        let swarm: SwarmService<SwarmHost>
         do {
             // A member of a swarm gossips once the swarm has told its networks' ids.
             if !isMember { try await gossip.begin() }
@@ -137,7 +138,7 @@ package struct Daemon: Sendable {
         _ loop: ControlLoop,
         _ gossip: GossipControl,
         _ logger: Logger
-    ) throws -> SwarmService {
+    ) throws -> SwarmService<SwarmHost> {
         var conflicts: [String] = []
         if configuration.gossip?.join.isEmpty == false { conflicts.append("gossip.join") }
         if configuration.gossip?.keys.isEmpty == false { conflicts.append("gossip.keys") }
@@ -168,7 +169,7 @@ package struct Daemon: Sendable {
         _ sockets: APISockets,
         _ loop: ControlLoop,
         _ gossip: GossipControl,
-        _ swarm: SwarmService,
+        _ swarm: SwarmService<SwarmHost>,
         _ logger: Logger
     ) async throws -> APIServer {
         let local = LocalAPI(loop: loop, gossip: gossip, swarm: swarm)
@@ -216,7 +217,7 @@ package struct Daemon: Sendable {
     private static func observe(
         _ request: APIRequest,
         _ loop: ControlLoop,
-        _ swarm: SwarmService
+        _ swarm: SwarmService<SwarmHost>
     ) async -> APIResponse {
         guard request.method == "GET" else { return .failure(405, "only GET is allowed") }
         switch request.path {

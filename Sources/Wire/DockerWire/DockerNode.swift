@@ -48,6 +48,14 @@ package struct DockerNode: Sendable {
         package var engineHeaders: [DockerReply.Header] = []
 
         package init() {}
+
+        /// As a node's description has it.
+        package var platform: Platform {
+            var platform = Platform()
+            platform.architecture = architecture
+            platform.os = "linux"
+            return platform
+        }
     }
 
     package var membership = Membership.inactive

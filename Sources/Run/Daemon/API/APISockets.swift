@@ -3,6 +3,7 @@ import FoundationEssentials
 import HTTPAPI
 import LinuxSystem
 import Logging
+import Routes
 
 /// The unix sockets of the API: the configured one, and those that systemd holds for the daemon.
 struct APISockets: Sendable {

@@ -13,7 +13,7 @@ struct LocalAPI: Sendable {
 
     let loop: ControlLoop
     let gossip: GossipControl
-    let swarm: SwarmService
+    let swarm: SwarmService<SwarmHost>
 
     func answer(_ request: APIRequest) async -> APIResponse {
         let route: WaggleRoute

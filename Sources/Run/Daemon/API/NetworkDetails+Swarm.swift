@@ -6,7 +6,7 @@ import Overlay
 import SwarmCore
 import Waiting
 
-extension SwarmService {
+extension SwarmService<SwarmHost> {
     /// Adds what the swarm and the kernel know of a network.
     func describe(_ details: inout NetworkDetails) async {
         guard let plane = networks?.plane, let text = details.id, let id = OverlayID(text) else {

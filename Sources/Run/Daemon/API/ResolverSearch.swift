@@ -9,7 +9,7 @@ import SwarmCore
 /// Finds the resolver that a user means by `--from`, and adds what the swarm knows to explanations.
 struct ResolverSearch: Sendable {
     let loop: ControlLoop
-    let swarm: SwarmService
+    let swarm: SwarmService<SwarmHost>
 
     /// The sandbox of a service, a task, a container or a network of this node.
     ///

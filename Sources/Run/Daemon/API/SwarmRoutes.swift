@@ -3,6 +3,7 @@ import DockerWire
 import HTTPAPI
 import JSONWire
 import Node
+import Routes
 import SwarmCore
 import Waiting
 
@@ -10,7 +11,7 @@ import Waiting
 struct SwarmRoutes: Sendable {
     private static let prefix = WaggleRoute.prefix + ["swarm"]
 
-    let swarm: SwarmService
+    let swarm: SwarmService<SwarmHost>
     let access: EngineAccess
 
     /// Whether these routes answer the request; its body is read as a stream then.
@@ -42,7 +43,8 @@ struct SwarmRoutes: Sendable {
                 }
                 try await swarm.driver.run(.reconnect(manager))
                 return .done
-            case ("doctor", "GET"): return .json(await SwarmDoctor(swarm: swarm).report())
+            case ("doctor", "GET"):
+                return .json(await SwarmDoctor(swarm: swarm, host: swarm.host).report())
             case ("overview", "GET"): return .json(try await overview())
             case ("resolver", "GET"):
                 let search = ResolverSearch(loop: swarm.host.around.loop, swarm: swarm)

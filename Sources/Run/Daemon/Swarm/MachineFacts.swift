@@ -69,13 +69,6 @@ enum MachineFacts {
 }
 
 extension DockerNode.Machine {
-    var platform: Platform {
-        var platform = Platform()
-        platform.architecture = architecture
-        platform.os = "linux"
-        return platform
-    }
-
     /// What managers learn of a node without a container engine: it has room for no task.
     var description: NodeDescription {
         var description = NodeDescription()

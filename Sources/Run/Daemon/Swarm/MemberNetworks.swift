@@ -9,6 +9,7 @@ import Names
 import Node
 import NodeStore
 import Overlay
+import Routes
 import SwarmCore
 import Synchronization
 import Waiting

@@ -4,6 +4,7 @@ import LinuxSystem
 import Logging
 import Node
 import NodeStore
+import Routes
 import SwarmCore
 import Waiting
 

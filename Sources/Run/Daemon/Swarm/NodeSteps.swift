@@ -8,6 +8,7 @@ import Node
 import NodeStore
 import Raft
 import RaftNode
+import Routes
 import SwarmCore
 import Waiting
 

@@ -7,6 +7,7 @@ import Logging
 import Node
 import NodeStore
 import Overlay
+import Routes
 import SwarmCore
 import Synchronization
 import Waiting
@@ -26,8 +27,6 @@ final class SwarmHost: NodeHost {
         let socket: MountedSocket
         let devices: NodeDevices
         let logger: Logger
-        /// Makes the node's list of problems.
-        let problems = Late<@Sendable () async -> [NodeProblem]>()
     }
 
     let around: Surroundings

@@ -9,6 +9,7 @@ import Node
 import NodeStore
 import Raft
 import RaftNode
+import Routes
 import SwarmCore
 import Synchronization
 import Waiting

@@ -1,9 +1,7 @@
 import Agent
-import DataPlane
 import DockerWire
 import Manager
 import Node
-import Overlay
 import SwarmCore
 
 /// The node's one list of problems.
@@ -18,13 +16,12 @@ extension SwarmService {
     /// The same, for a caller that has the result of `node()`.
     func problems(of node: DockerNode, isThorough: Bool = false) async -> [NodeProblem] {
         let status = driver.status
-        let names = try? await host.around.loop.perform { Reports.problems($0) }
-        var all = status.lostAddresses + (names ?? [])
+        var all = await status.lostAddresses + host.nameProblems()
         if node.taskProblem != "" {
             all.append(NodeProblem(taskCheck(status), node.taskProblemText))
         }
         if node.diskProblem != "" { all.append(NodeProblem(.disk, node.diskProblem)) }
-        all += await networkProblems(isThorough: isThorough)
+        if status.parts != nil { all += await host.networkProblems(isThorough: isThorough) }
         all += membershipProblems(node, status) + status.lasting
         var seen: Set<String> = []
         return all.filter { seen.insert($0.text).inserted }
@@ -32,18 +29,7 @@ extension SwarmService {
 
     private func taskCheck(_ status: NodeDriver.Status) -> Finding.Check {
         if status.parts?.agent?.status.problem != nil { return .engine }
-        return networks?.problem == nil ? .disk : .firewall
-    }
-
-    private func networkProblems(isThorough: Bool) async -> [NodeProblem] {
-        guard let networks else { return [] }
-        let rules = networks.plane.warnings.map(networks.named) + networks.tasks.relay.problems
-        return await networks.clashes(isThorough: isThorough).map {
-            NodeProblem(.subnets, networks.named($0))
-        }
-            + rules.map { NodeProblem(.firewall, $0) }
-            + networks.paths.problems.map { NodeProblem(.vxlan, $0) }
-            + networks.tasks.gates.problems.map { NodeProblem(.node, $0) }
+        return status.parts?.networks.problem == nil ? .disk : .firewall
     }
 
     private func membershipProblems(

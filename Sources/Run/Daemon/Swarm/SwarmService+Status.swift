@@ -7,9 +7,10 @@ import Manager
 import Node
 import Overlay
 import RaftNode
+import Routes
 import SwarmCore
 
-extension SwarmService {
+extension SwarmService<SwarmHost> {
     /// For `/metrics`; nil unless the node is in a swarm.
     func reading() -> SwarmReading? {
         let status = driver.status

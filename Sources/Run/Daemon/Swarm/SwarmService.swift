@@ -9,45 +9,45 @@ import Logging
 import Manager
 import Node
 import Overlay
+import Routes
 import SwarmCore
 import Synchronization
 import Waiting
 
+/// A machine whose node also serves Docker's routes.
+protocol ServingHost: NodeHost, ExaminedHost {
+    var environment: RouteEnvironment { get }
+    /// What the routes need of the networks of the node that started last.
+    var networkParts: RunningParts { get }
+    func nameProblems() async -> [NodeProblem]
+    func networkProblems(isThorough: Bool) async -> [NodeProblem]
+}
+
 /// This node's part in a swarm, for the daemon and its routes.
-final class SwarmService: Sendable {
+final class SwarmService<Machine: ServingHost>: LocalNode {
     let settings: NodeDriver.Settings
-    let host: SwarmHost
+    let host: Machine
     let driver: NodeDriver
     /// The swarm's root as nodes report theirs; OpenSSL needs longer to read it than a request.
     private let authority = Mutex<(cluster: Shared<Cluster>, root: NodeDescription.TLS?)?>(nil)
 
-    init(_ settings: NodeDriver.Settings, host: SwarmHost) throws {
+    init(_ settings: NodeDriver.Settings, host: Machine) throws {
         self.settings = settings
         self.host = host
-        driver = try NodeDriver(settings, host: host, logger: host.around.logger)
-        host.around.problems.set { [weak self] in await self?.problems(isThorough: true) ?? [] }
-        driver.calls.register(.log) { [unowned self] call, task, query in
-            try await SwarmLogs.send(
-                containers.assignment.tasks[task],
-                query,
-                from: driver.status.parts?.agent,
-                to: call
-            )
-        }
-        driver.calls.register(.container) { [unowned self] call, task, _ in
-            try await TaskCall(around: host.around, task: containers.assignment.tasks[task]).serve(
-                call
-            )
-        }
-        driver.calls.register(.examination) { [unowned self] call, _, _ in
-            try await SwarmDoctor(swarm: self).examiner.serve(call)
-        }
+        driver = try NodeDriver(settings, host: host, logger: host.environment.logger)
+        register(with: driver.calls, host: host)
     }
 
-    var engineLink: EngineLink { host.around.engine }
+    var environment: RouteEnvironment { host.environment }
     var manager: SwarmManager? { driver.status.manager }
-    /// Nil unless the node takes part in a swarm.
-    var networks: MemberNetworks? { driver.status.parts == nil ? nil : host.networks }
+
+    var running: RunningParts {
+        let status = driver.status
+        var parts = status.parts == nil ? RunningParts() : host.networkParts
+        parts.member = status.phase.activeMember
+        (parts.manager, parts.agent) = (status.manager, status.parts?.agent)
+        return parts
+    }
 
     // MARK: Start and end of the daemon
 
@@ -59,7 +59,7 @@ final class SwarmService: Sendable {
                 try await driver.run(.create(NewSwarm()))
             }
         } catch {
-            host.around.logger.error(
+            environment.logger.error(
                 "cluster.init: no swarm was created",
                 metadata: ["why": "\(error)"]
             )
@@ -79,7 +79,7 @@ final class SwarmService: Sendable {
         var containers = LocalContainers()
         guard let parts = driver.status.parts else { return containers }
         containers.assignment = parts.node.orders.value.assignment ?? Assignment()
-        containers.standalone = host.networks?.standalone.byContainer ?? [:]
+        containers.standalone = host.networkParts.standalone?.byContainer ?? [:]
         containers.pauses = parts.agent?.pauses.tasks ?? [:]
         for own in containers.standalone.values { own.pause.map { containers.pauses[$0] = own.id } }
         return containers
@@ -88,12 +88,13 @@ final class SwarmService: Sendable {
     /// For `DockerAPI`.
     func node() async -> DockerNode {
         var node = DockerNode()
-        let engine = await engineLink.look()
+        let engine = await environment.engine.look()
         node.machine = settings.machine
         node.machine.engineVersion = engine.version
         node.machine.engineProblem = engine.problem
         node.machine.engineHeaders = engine.features
         node.containers = containers
+        node.zoneRule = MachineFacts.zoneRule
         let status = driver.status
         let orders = status.parts?.node.orders.value ?? NodeOrders()
         if let member = status.phase.activeMember {
@@ -162,15 +163,6 @@ final class SwarmService: Sendable {
     }
 
     // MARK: Orders
-
-    /// The output of a service's or a task's containers.
-    func logs(_ request: LogRequest) -> APIAnswer {
-        let status = driver.status
-        guard let manager = status.manager else {
-            return .whole(.failure(503, "this node is not a swarm manager"))
-        }
-        return SwarmLogs(manager: manager, agent: status.parts?.agent, request: request).answer
-    }
 
     func execute(_ order: SwarmOrder) async -> DockerReply {
         do {

@@ -10,6 +10,7 @@ import Logging
 import Node
 import NodeStore
 import Overlay
+import Routes
 import SwarmCore
 import Synchronization
 import Waiting
@@ -49,7 +50,10 @@ final class TaskConnections: Sendable {
         folders = TaskFolders(of: node.id, in: around.runtimeDirectory)
         names = TaskNames(node, around)
         gates = Gates(stateDirectory: around.folder.stateDirectory)
-        standalone = StandaloneContainers(node, around.folder, folders, gates, around.logger)
+        standalone = StandaloneContainers(node.orders, around.folder, folders, gates, around.logger)
+        {
+            if node.member != nil { node.post(.work(.standalone($0))) }
+        }
     }
 
     private var assignment: Assignment { node.orders.value.assignment ?? Assignment() }

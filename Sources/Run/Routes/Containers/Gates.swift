@@ -1,10 +1,10 @@
-import Agent
+package import Agent
 import DockerWire
 import Gate
-import JSONWire
+package import JSONWire
 import LinuxSystem
-import Overlay
-import SwarmCore
+package import Overlay
+package import SwarmCore
 import Synchronization
 import Waiting
 
@@ -12,24 +12,24 @@ import Waiting
 ///
 /// Its files are in the state directory, because `/run` is usually mounted with `noexec`. They stay
 /// when the node leaves its swarm: `docker cp` needs every file that a container has mounted.
-final class Gates: Sendable {
+package final class Gates: Sendable {
     /// How runc begins the reason why a command cannot be started.
     static let commandFailure = "unable to start container process: "
 
-    let names: NameFolders
+    package let names: NameFolders
     private let folder: String
     /// The engine's paths of the files that this process has written.
     private let installed = Mutex<[GateRequest.Program: String]>([:])
     /// The names of containers that wait at a gate, and that this node has no record of.
     private let strays = Mutex<[String]>([])
 
-    init(stateDirectory: String) {
+    package init(stateDirectory: String) {
         folder = stateDirectory + "/gate"
         names = NameFolders(path: stateDirectory + "/hosts")
     }
 
     /// Returns the body of `containers/create` with the gate, and writes the files that it mounts.
-    func add(
+    package func add(
         to body: JSONValue,
         of id: TaskID,
         isTask: Bool,
@@ -91,7 +91,7 @@ final class Gates: Sendable {
     /// Sets the sysctls of a waiting container's interfaces, and lets its program start.
     ///
     /// Throws: `AgentHooks.Refusal` if it never can.
-    func open(in pid: Int32, after settings: [KernelSetting]) async throws {
+    package func open(in pid: Int32, after settings: [KernelSetting]) async throws {
         let failure: String?
         do {
             failure = try await onThread { () throws(SystemError) -> String? in
@@ -116,7 +116,7 @@ final class Gates: Sendable {
     }
 
     /// One sentence for each waiting container that this node has no record of.
-    var problems: [String] {
+    package var problems: [String] {
         strays.withLock { $0 }.map { name in
             "container \(name) waits for networks of a swarm that this node does not know it on; "
                 + "create it again through Waggle's socket"
@@ -124,7 +124,7 @@ final class Gates: Sendable {
     }
 
     /// Looks for such containers among the listed ones, which are neither tasks nor standalone.
-    func findStrays(_ listed: [JSONValue], _ engine: EngineClient) async {
+    package func findStrays(_ listed: [JSONValue], _ engine: EngineClient) async {
         var found: [String] = []
         for entry in listed where entry["State"] == "running" && GateLabel(of: entry) != nil {
             guard let id = entry["Id"]?.stringValue,

@@ -1,6 +1,6 @@
 import Agent
-import Base
-import DockerWire
+package import Base
+package import DockerWire
 import HTTPClient
 import JSONWire
 import LinuxSystem
@@ -9,16 +9,16 @@ import SwarmCore
 /// The container engine for requests that do not concern tasks.
 ///
 /// A request asks the engine for its version, unless that was done in the last two seconds.
-actor EngineLink {
+package actor EngineLink {
     /// What was found when the engine was last asked.
-    struct Finding: Sendable {
-        var version = ""
+    package struct Finding: Sendable {
+        package var version = ""
         /// Headers of the engine's answer to `/_ping`.
-        var features: [DockerReply.Header] = []
+        package var features: [DockerReply.Header] = []
         /// Why the engine cannot run tasks.
-        var problem = ""
+        package var problem = ""
         /// Whether the engine works but must not run tasks, because it is in a swarm itself.
-        var isInSwarm = false
+        package var isInSwarm = false
     }
 
     /// The last answer to a question that is asked once at a time.
@@ -42,20 +42,20 @@ actor EngineLink {
     /// How long `look` waits; `waggle status` has to answer also when the engine hangs.
     private static let lookTimeout = Duration.seconds(1)
     private static let slow = "the container engine timed out"
-    static let absent = "engine is null in the configuration"
+    package static let absent = "engine is null in the configuration"
 
     private let http: HTTPClient?
     private let node: AgentNode
     private var finding = Answer(value: Finding())
     private var connection = Answer<Result<EngineProxy, EngineProblem>?>(value: nil)
 
-    init(socketPath: String?, machine: DockerNode.Machine) {
+    package init(socketPath: String?, machine: DockerNode.Machine) {
         http = socketPath.map { HTTPClient(socketPath: $0) }
         node = AgentNode(id: .none, hostname: machine.name, platform: machine.platform)
     }
 
     /// What is known of the engine, at most two seconds old if it answers in time.
-    func look() async -> Finding {
+    package func look() async -> Finding {
         if finding.beginAsking() {
             Task {
                 let found = await ask()
@@ -98,7 +98,7 @@ actor EngineLink {
     /// The subnets of the engine's own networks; empty if it does not answer in time.
     ///
     /// `waitsForSocket`: whether to wait for an engine that has not opened its socket yet.
-    func subnets(within limit: Duration, waitsForSocket: Bool = false) async -> [CIDR] {
+    package func subnets(within limit: Duration, waitsForSocket: Bool = false) async -> [CIDR] {
         let end = ContinuousClock.now + limit
         while waitsForSocket, ContinuousClock.now < end,
             (try? await proxy(within: .seconds(1))) == nil

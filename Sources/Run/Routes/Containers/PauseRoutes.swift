@@ -1,11 +1,11 @@
-import Agent
+package import Agent
 import DockerWire
 import HTTPAPI
 import JSONWire
 import LinuxSystem
 import Manager
 import Node
-import SwarmCore
+package import SwarmCore
 
 /// What the daemon does for containers that an earlier version has created with a pause container.
 extension PauseContainer {
@@ -14,7 +14,7 @@ extension PauseContainer {
 
     /// The ports of a standalone container that `containers.json` does not have yet; nil for any
     /// other process.
-    static func ports(of pid: Int32) -> [PortConfig]? {
+    package static func ports(of pid: Int32) -> [PortConfig]? {
         let words = ProcessWatch.command(of: pid)
         return words.first == program
             ? words.dropFirst().compactMap { PortConfig(argument: $0) } : nil
@@ -23,10 +23,14 @@ extension PauseContainer {
     /// Kills the process if it is one's program, which ignores SIGTERM.
     ///
     /// An engine that shuts down takes no more requests, and would wait ten seconds for it.
-    static func end(_ pid: Int32) { ProcessWatch.kill(pid: pid, running: program) }
+    package static func end(_ pid: Int32) { ProcessWatch.kill(pid: pid, running: program) }
 
     /// Copies the names of a standalone container of podman to the files in memory that it has mounted.
-    static func copy(_ paths: NameFiles.Paths?, to folders: TaskFolders, of id: TaskID) throws {
+    package static func copy(
+        _ paths: NameFiles.Paths?,
+        to folders: TaskFolders,
+        of id: TaskID
+    ) throws {
         guard let hosts = paths?.hosts, let resolvConf = paths?.resolvConf else { return }
         let files = try [hosts, resolvConf].map { path in
             let bytes = try TextFile.bytes(path: path, bytesMax: ForeignFile.bytesMax)

@@ -2,31 +2,30 @@ import Base
 import ClusterPort
 import DockerWire
 import HTTPAPI
-import JSONWire
+package import JSONWire
 import LinuxSystem
 import Node
 import Overlay
 import SwarmCore
 
 /// Answers `waggle doctor`: for this node, and on a manager for the whole swarm.
-struct SwarmDoctor: Sendable {
+package struct SwarmDoctor: Sendable {
     /// How long a node may take to say that it is ready, and then to report.
     private static let readyTimeout = Duration.milliseconds(2_500)
     private static let reportTimeout = Duration.seconds(8)
     /// In a large swarm, a node probes the managers and so many neighbours on each side.
     private static let neighbours = 15
 
-    let swarm: SwarmService
+    let swarm: any LocalNode
 
-    var examiner: NodeExaminer {
-        NodeExaminer(
-            around: swarm.host.around,
-            member: swarm.driver.status.phase.activeMember,
-            networks: swarm.networks
-        )
+    private let examiner: NodeExaminer
+
+    package init(swarm: any LocalNode, host: any ExaminedHost) {
+        self.swarm = swarm
+        examiner = NodeExaminer(swarm: swarm, host: host)
     }
 
-    func report() async -> JSONValue {
+    package func report() async -> JSONValue {
         let node = await swarm.node()
         var (names, findings) = ([node.machine.name], [Finding]())
         if let manager = swarm.manager, node.membership == .manager {
@@ -60,7 +59,7 @@ struct SwarmDoctor: Sendable {
         let (name, machine) = (node.machine.name, await examiner.machine())
         var findings = machine.findings(of: name)
         if !machine.droppingChains.isEmpty { findings.append(machine.forwardingFinding(of: name)) }
-        guard node.membership == .worker, let paths = swarm.networks?.paths else { return findings }
+        guard node.membership == .worker, let paths = swarm.running.paths else { return findings }
         return findings
             + paths.broken.sorted { $0.key < $1.key }.map { path, fault in
                 Finding(
@@ -90,7 +89,7 @@ struct SwarmDoctor: Sendable {
 
     private func examine(
         _ state: ClusterState,
-        _ manager: SwarmManager,
+        _ manager: any LocalManager,
         _ node: DockerNode
     ) async -> (names: [String], findings: [Finding]) {
         let known = state.findings(on: node.machine.name)

@@ -1,29 +1,29 @@
 import Base
-import DataPlane
-import Logging
-import Node
-import Overlay
+package import DataPlane
+package import Logging
+package import Node
+package import Overlay
 import SwarmCore
 import Synchronization
-import Waiting
+package import Waiting
 
 /// Runs the probes of `PathWatch`, and keeps connections away from the paths that are broken.
-final class PathMonitor: Sendable {
-    private let plane: DataPlane
+package final class PathMonitor: Sendable {
+    let plane: DataPlane
     private let orders: Watched<NodeOrders>
     private let logger: Logger
     private let known = Mutex<[OverlayPath: PathFault]>([:])
 
-    init(_ plane: DataPlane, _ orders: Watched<NodeOrders>, _ logger: Logger) {
+    package init(_ plane: DataPlane, _ orders: Watched<NodeOrders>, _ logger: Logger) {
         self.plane = plane
         self.orders = orders
         self.logger = logger
     }
 
-    var broken: [OverlayPath: PathFault] { known.withLock { $0 } }
+    package var broken: [OverlayPath: PathFault] { known.withLock { $0 } }
 
     /// One sentence for each broken path.
-    var problems: [String] {
+    package var problems: [String] {
         broken.sorted { $0.key < $1.key }.prefix(10).map {
             "\(name(of: $0.key)) is broken: \($0.value.rawValue); run 'waggle doctor' on a manager"
         }
@@ -35,7 +35,7 @@ final class PathMonitor: Sendable {
     }
 
     /// Runs until it is cancelled.
-    func run() async {
+    package func run() async {
         var (watch, probes) = (PathWatch(), [PathProbe]())
         let period = PathWatch.roundMilliseconds
         for round in 0... {

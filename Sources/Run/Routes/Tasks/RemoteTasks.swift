@@ -23,13 +23,13 @@ final class RemoteTasks: Sendable {
         var isExpired: Bool { expiry <= .now || !stream.isOpen }
     }
 
-    private let swarm: SwarmService
+    private let swarm: any LocalNode
     /// The tasks of the latest execs on other nodes.
     private let execs = Mutex<[(id: String, task: TaskID)]>([])
     /// At most one connection for each task that waits for another request.
     private let idle = Mutex<[TaskID: Call]>([:])
 
-    init(_ swarm: SwarmService) { self.swarm = swarm }
+    init(_ swarm: any LocalNode) { self.swarm = swarm }
 
     /// The task that a request is for; nil if it is for a container of this node's engine.
     func task(of route: DockerRoute, _ proxy: () async -> EngineProxy?) async -> SwarmTask? {
@@ -54,8 +54,8 @@ final class RemoteTasks: Sendable {
         for task: SwarmTask
     ) async throws(DockerFault) -> APIAnswer {
         let call = try await call(for: task)
-        let head = TaskCall.Head(request, from: swarm.settings.machine.name)
-        swarm.host.around.logger.info(
+        let head = TaskCall.Head(request, from: swarm.environment.machine.name)
+        swarm.environment.logger.info(
             "request for a task on another node",
             metadata: [
                 "task": "\(task.displayName)", "request": "\(head.summary)",

@@ -1,38 +1,34 @@
 import Base
 import DockerWire
-import HTTPAPI
+package import HTTPAPI
 import HTTPClient
 import JSONWire
-import Journal
 import LinuxSystem
-import Logging
 import Manager
 import Node
-import Raft
-import RaftNode
 import SwarmCore
 
 /// Answers the `docker` command: `DockerAPI` decides, and this carries it out.
-struct DockerRoutes: Sendable {
-    private let swarm: SwarmService
+package struct DockerRoutes: Sendable {
+    private let swarm: any LocalNode
     private let access: EngineAccess
     private let containers: ContainerRoutes
     private let remote: RemoteTasks
-    /// Of every response.
+    /// Headers added to every response.
     private let headers: [DockerReply.Header]
 
-    init(swarm: SwarmService, access: EngineAccess) {
+    package init(swarm: any LocalNode, access: EngineAccess) {
         self.swarm = swarm
         self.access = access
         var node = DockerNode()
-        node.machine = swarm.settings.machine
+        node.machine = swarm.environment.machine
         headers = DockerAPI.headers(node)
         containers = ContainerRoutes(swarm, headers: headers)
         remote = RemoteTasks(swarm)
     }
 
     /// How the server has to read the body of a request.
-    static func bodyMode(of request: APIRequest) -> APIBodyMode {
+    package static func bodyMode(of request: APIRequest) -> APIBodyMode {
         let route = DockerRoute(method: request.method, path: request.path)
         return switch route.bodyMode(hasUpgrade: request.header("Upgrade") != nil) {
         case .collected: .collected
@@ -41,7 +37,7 @@ struct DockerRoutes: Sendable {
         }
     }
 
-    func answer(_ http: APIRequest, _ input: APIInput) async -> APIAnswer {
+    package func answer(_ http: APIRequest, _ input: APIInput) async -> APIAnswer {
         do throws(DockerFault) {
             let request = try ClientRequest(http)
             if !request.route.isOpen { try access.check(http.peer) }
@@ -65,9 +61,10 @@ struct DockerRoutes: Sendable {
             isOutdated = newest == nil
         }
         var node = await swarm.node()
-        if docker.method == "POST" { node.socketDirectories = swarm.host.around.socket.directories }
-        if request.route == .info { node.problems = await swarm.problems(of: node).map(\.text) }
-        node.zoneRule = MachineFacts.zoneRule
+        if docker.method == "POST" { node.socketDirectories = swarm.environment.socket.directories }
+        if request.route == .info {
+            node.problems = await swarm.problems(of: node, isThorough: false).map(\.text)
+        }
         var ids = IDGenerator(seed: KernelRandom.uint64())
         let answer = DockerAPI.answer(
             docker,
@@ -81,19 +78,17 @@ struct DockerRoutes: Sendable {
         switch answer {
         case .reply(let reply): return whole(reply)
         case .propose(let commands, let reply):
-            // The rest of the log is kept for removals, and for the ends of their tasks.
-            if let manager, manager.isLeading, docker.method != "DELETE",
-                let refusal = manager.refusal(from: .scarce)
-            {
-                return whole(.failure(refusal))
-            }
-            return whole(await propose(commands, to: manager, reply))
+            return whole(await propose(commands, isRemoval: docker.method == "DELETE", reply))
         case .order(let order): return whole(await swarm.execute(order))
-        case .logs(let request): return swarm.logs(request)
+        case .logs(let request):
+            guard let manager else {
+                return whole(.failure(DockerFault(503, "this node is not a swarm manager")))
+            }
+            return SwarmLogs(manager: manager, agent: swarm.running.agent, request: request).answer
         case .events(let wanted):
-            let all: [(any EventSource)?] = [manager?.events, swarm.networks?.tasks.events]
+            let all: [(any EventSource)?] = [manager?.events, swarm.running.networkEvents]
             var begin: (@Sendable () async throws -> HTTPCall)?
-            if let engine = try? await swarm.engineLink.proxy(within: .seconds(3)) {
+            if let engine = try? await swarm.engine.proxy(within: .seconds(3)) {
                 begin = { try await engine.begin(request) }
             }
             if manager == nil, begin == nil { return await pass(request, input) }
@@ -105,10 +100,10 @@ struct DockerRoutes: Sendable {
             ).answer
         case .engine: return await pass(request, input)
         case .merge(let merge):
-            async let engine = (try? swarm.engineLink.proxy(within: merge.patience))?
+            async let engine = (try? swarm.engine.proxy(within: merge.patience))?
                 .reply(to: request, within: merge.patience)
             if request.route == .info, !node.containers.pauses.isEmpty {
-                async let pauses = (try? swarm.engineLink.proxy(within: merge.patience))?
+                async let pauses = (try? swarm.engine.proxy(within: merge.patience))?
                     .pauses(within: merge.patience)
                 let info = merge.reply(await engine, []).json ?? .null
                 return whole(
@@ -117,7 +112,7 @@ struct DockerRoutes: Sendable {
             }
             if merge.commands.isEmpty { return whole(merge.reply(await engine, [])) }
             let engineReply = await engine
-            let reply = await propose(merge.commands, to: manager) { outcomes in
+            let reply = await propose(merge.commands, isRemoval: true) { outcomes in
                 merge.reply(engineReply, outcomes)
             }
             return whole(reply)
@@ -126,20 +121,14 @@ struct DockerRoutes: Sendable {
 
     private func propose(
         _ commands: [Command],
-        to manager: SwarmManager?,
-        _ reply: ([SwarmCore.Outcome]) -> DockerReply
+        isRemoval: Bool,
+        _ reply: ([Outcome]) -> DockerReply
     ) async -> DockerReply {
-        guard let manager else { return .failure(.noLeader) }
+        guard let manager = swarm.manager else { return .failure(.noLeader) }
         do {
-            let results = try await manager.apply(commands)
-            return reply(results.outcomes(count: commands.count))
-        } catch RaftNodeError.refused(.tooLarge(let bytes, let limit)) {
-            return .failure(DockerFault(400, "the spec has \(bytes) bytes; the limit is \(limit)"))
-        } catch RaftNodeError.refused(.noStorage) {
-            let advice = "free space in its state directory"
-            return .failure(DockerFault(507, "the leader's disk is full; \(advice)"))
+            return reply(try await manager.propose(commands, isRemoval: isRemoval))
         } catch {
-            return .failure(manager.faultWithoutLeader)
+            return .failure(error)
         }
     }
 
@@ -155,14 +144,14 @@ struct DockerRoutes: Sendable {
             // A manager needs no engine of its own to reach other nodes.
             if let task = await remote.task(
                 of: request.route,
-                { try? await swarm.engineLink.proxy() }
+                { try? await swarm.engine.proxy() }
             ) {
                 guard task.node == swarm.manager?.node else {
                     return try await remote.answer(request, input, for: task)
                 }
                 request = request.with(container: task.status.container?.id)
             }
-            return try await containers.answer(request, input, try await swarm.engineLink.proxy())
+            return try await containers.answer(request, input, try await swarm.engine.proxy())
         } catch {
             return whole(.failure(error))
         }
@@ -179,16 +168,5 @@ extension DockerAnswer {
         case .reply(let reply): (400..<500).contains(reply.status)
         case .order, .logs, .events, .engine: false
         }
-    }
-}
-
-extension CommandResults {
-    /// An outcome for each command of the entry; what was applied has no changes here.
-    fileprivate func outcomes(count: Int) -> [SwarmCore.Outcome] {
-        var outcomes = [SwarmCore.Outcome](repeating: .applied([]), count: count)
-        for refusal in refusals where refusal.place < count {
-            outcomes[refusal.place] = .rejected(refusal.rejection)
-        }
-        return outcomes
     }
 }

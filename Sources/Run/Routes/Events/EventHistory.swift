@@ -1,11 +1,11 @@
-import DockerWire
+package import DockerWire
 import Manager
-import SwarmCore
+package import SwarmCore
 import Synchronization
-import Waiting
+package import Waiting
 
 /// The latest changes of the swarm's objects, for `docker events`.
-final class EventHistory: EventSource {
+package final class EventHistory: EventSource {
     /// As many as Docker keeps.
     private static let countMax = 256
 
@@ -19,12 +19,14 @@ final class EventHistory: EventSource {
 
     private let content = Mutex(Content())
     /// The number of changes so far.
-    let count = Watched(0)
+    package let count = Watched(0)
+
+    package init() {}
 
     /// Call it after each applied entry.
     ///
     /// Events are made when a client reads them, so that the log does not wait for them.
-    func note(_ store: ClusterStore) {
+    package func note(_ store: ClusterStore) {
         let count: Int? = content.withLock { content in
             defer { content.seen = store.state.applied }
             guard case .changes(let changes, _) = store.changes(after: content.seen) else {
@@ -41,7 +43,7 @@ final class EventHistory: EventSource {
         if let count { self.count.publish(count) }
     }
 
-    func events(after seen: Int) -> ([SwarmEvent], count: Int) {
+    package func events(after seen: Int) -> ([SwarmEvent], count: Int) {
         let (changes, count) = content.withLock {
             ($0.changes.suffix(max(0, $0.count - seen)), $0.count)
         }

@@ -1,20 +1,20 @@
-import Agent
+package import Agent
 import Base
-import DataPlane
+package import DataPlane
 import DockerWire
 import JSONWire
-import Logging
-import Node
-import NodeStore
-import Overlay
-import SwarmCore
+package import Logging
+package import Node
+package import NodeStore
+package import Overlay
+package import SwarmCore
 import Synchronization
-import Waiting
+package import Waiting
 
 /// This node's containers outside of services that are on networks of the swarm.
 ///
 /// It stores what users have asked for, and passes it to `Work`, which connects the containers.
-final class StandaloneContainers: Sendable {
+package final class StandaloneContainers: Sendable {
     struct Entry {
         var record: StandaloneContainer
         /// The number of starts that are under way.
@@ -43,19 +43,21 @@ final class StandaloneContainers: Sendable {
 
     let folders: TaskFolders
     let gates: Gates
-    private let node: RunningNode
+    private let orders: Watched<NodeOrders>
+    private let tellWork: @Sendable ([StandaloneTask]) -> Void
     private let folder: SwarmFolder
     private let logger: Logger
     private let content: Watched<Content>
-    /// What the file has.
+    /// The records last written to disk.
     private let stored: Mutex<[StandaloneContainer]>
 
-    init(
-        _ node: RunningNode,
+    package init(
+        _ orders: Watched<NodeOrders>,
         _ folder: SwarmFolder,
         _ folders: TaskFolders,
         _ gates: Gates,
-        _ logger: Logger
+        _ logger: Logger,
+        tellWork: @escaping @Sendable ([StandaloneTask]) -> Void
     ) {
         var records: [StandaloneContainer] = []
         do {
@@ -66,7 +68,8 @@ final class StandaloneContainers: Sendable {
                 metadata: ["why": "\(error)"]
             )
         }
-        self.node = node
+        self.orders = orders
+        self.tellWork = tellWork
         self.folder = folder
         self.folders = folders
         self.gates = gates
@@ -76,10 +79,10 @@ final class StandaloneContainers: Sendable {
         content = Watched(Content(entries: entries))
     }
 
-    subscript(id: TaskID) -> StandaloneContainer? { content.value.entries[id]?.record }
+    package subscript(id: TaskID) -> StandaloneContainer? { content.value.entries[id]?.record }
 
     /// By the ids of the users' containers.
-    var byContainer: [String: StandaloneContainer] {
+    package var byContainer: [String: StandaloneContainer] {
         Dictionary(content.value.entries.values.map { ($0.record.container, $0.record) }) { $1 }
     }
 
@@ -149,7 +152,7 @@ final class StandaloneContainers: Sendable {
         }
         let networks = networks(of: id)
         guard let problem = outcome else {
-            let why = node.orders.value.trouble ?? "they do not answer"
+            let why = orders.value.trouble ?? "they do not answer"
             throw DockerFault(
                 500,
                 "the swarm's managers gave no address on network \(networks): \(why)"
@@ -173,7 +176,7 @@ final class StandaloneContainers: Sendable {
     }
 
     /// Takes all containers off the swarm's networks, for a node that leaves; they run on.
-    func leaveSwarm() async {
+    package func leaveSwarm() async {
         tell { content in
             for id in content.entries.keys { content.entries[id]?.isLeaving = true }
         }
@@ -184,7 +187,7 @@ final class StandaloneContainers: Sendable {
     // MARK: For `Work`
 
     /// Takes up an engine that has just answered.
-    func find(in engine: EngineClient) async throws {
+    package func find(in engine: EngineClient) async throws {
         for record in try await PauseContainer.records(in: engine, isKnown: { self[$0] != nil }) {
             content.change { $0.entries[record.id] = Entry(record) }
         }
@@ -202,7 +205,7 @@ final class StandaloneContainers: Sendable {
     /// Asks the engine what a container needs, and chooses its ports.
     ///
     /// `published`: the ports that it has, which stay. Returns the files that need its names.
-    func prepare(
+    package func prepare(
         _ id: TaskID,
         _ pid: Int32,
         _ published: [NodePort: UInt16],
@@ -226,7 +229,7 @@ final class StandaloneContainers: Sendable {
                 setup.published[port] = binding.target
             }
         }
-        let assignment = node.orders.value.assignment ?? Assignment()
+        let assignment = orders.value.assignment ?? Assignment()
         content.change { content in
             guard var entry = content.entries[id] else { return }
             entry.record.setup = setup
@@ -266,7 +269,7 @@ final class StandaloneContainers: Sendable {
         )
     }
 
-    func note(_ report: StandaloneReport, of id: TaskID) {
+    package func note(_ report: StandaloneReport, of id: TaskID) {
         if case .settled(_, let problem?) = report, let record = self[id] {
             logger.warning(
                 "cannot connect a container to the swarm's networks",
@@ -288,14 +291,14 @@ final class StandaloneContainers: Sendable {
     private func tell(_ edit: (inout Content) -> Void) {
         content.change { content in
             edit(&content)
-            if content.engine == nil || node.member == nil { return }
+            if content.engine == nil { return }
             let tasks = content.entries.values.filter { !$0.isLeaving }.map { entry in
                 var task = entry.record.task
                 (task.revision, task.generation) = (entry.revision, entry.generation)
                 task.isHeld = entry.holds > 0
                 return task
             }
-            node.post(.work(.standalone(tasks)))
+            tellWork(tasks)
         }
     }
 

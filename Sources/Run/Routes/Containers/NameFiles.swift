@@ -1,16 +1,16 @@
-import Agent
-import Base
-import JSONWire
-import LinuxSystem
+package import Agent
+package import Base
+package import JSONWire
+package import LinuxSystem
 import Names
-import Node
+package import Node
 
 /// What a container's `/etc/hosts` and resolv.conf need beyond what its engine writes.
-struct NameFiles: Sendable {
+package struct NameFiles: Sendable {
     /// Where the two files are; nil for one that has to stay as it is.
-    struct Paths: Sendable {
+    package struct Paths: Sendable {
         var hosts: String?
-        var resolvConf: String?
+        package var resolvConf: String?
         /// The directory that no link may lead out of.
         var root: String?
     }
@@ -19,7 +19,7 @@ struct NameFiles: Sendable {
     private let addresses: [IPAddress]
 
     /// `namespace`: the path of the container's network namespace, which has its interfaces.
-    init(_ plan: TaskPlan, namespace: String) {
+    package init(_ plan: TaskPlan, namespace: String) {
         hostname = plan.hostname
         // Without a network, its name leads to its address on the gateway bridge.
         addresses =
@@ -35,7 +35,7 @@ struct NameFiles: Sendable {
     }
 
     /// Changes the files; `gone`: addresses that the container has no more.
-    func write(at paths: Paths, without gone: [IPAddress]) throws(SystemError) {
+    package func write(at paths: Paths, without gone: [IPAddress]) throws(SystemError) {
         if let path = paths.hosts {
             try ForeignFile.edit(.init(path: path, root: paths.root)) { text in
                 hosts(HostsFile.text(text, without: gone))
@@ -46,7 +46,7 @@ struct NameFiles: Sendable {
     }
 
     /// Takes addresses out of the `/etc/hosts` of a process, which may have ended.
-    static func remove(_ addresses: [IPAddress], in pid: Int32) {
+    package static func remove(_ addresses: [IPAddress], in pid: Int32) {
         let root = "/proc/\(pid)/root"
         try? ForeignFile.edit(.init(path: root + "/etc/hosts", root: root)) { text in
             HostsFile.text(text, without: addresses)
@@ -60,7 +60,7 @@ struct NameFiles: Sendable {
 
 extension NameFiles.Paths {
     /// The files that the engine has written for an inspected container, but none of its user's.
-    init(of container: JSONValue, by engine: EngineClient) {
+    package init(of container: JSONValue, by engine: EngineClient) {
         func path(_ key: String) -> String? {
             guard let path = container[key]?.stringValue, let id = container["Id"]?.stringValue,
                 path.contains("/\(id)/")

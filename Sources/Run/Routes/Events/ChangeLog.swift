@@ -1,18 +1,18 @@
-import Logging
+package import Logging
 import Manager
-import SwarmCore
+package import SwarmCore
 import Synchronization
 
 /// Writes a line to the leader's log for each change of a service and each failed task.
-final class ChangeLog: Sendable {
+package final class ChangeLog: Sendable {
     private let logger: Logger
     /// Nil while this manager does not lead: it may be reading old entries.
     private let seen = Mutex<Version?>(nil)
 
-    init(_ logger: Logger) { self.logger = logger }
+    package init(_ logger: Logger) { self.logger = logger }
 
     /// Call it after each applied entry.
-    func note(_ store: ClusterStore, isLeading: Bool) {
+    package func note(_ store: ClusterStore, isLeading: Bool) {
         let last = seen.withLock { seen in
             defer { seen = isLeading ? store.state.applied : nil }
             return seen

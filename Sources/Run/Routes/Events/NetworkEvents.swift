@@ -1,6 +1,6 @@
 import DockerWire
 import Manager
-import SwarmCore
+package import SwarmCore
 import Synchronization
 import Waiting
 
@@ -13,7 +13,7 @@ protocol EventSource: Sendable {
 }
 
 /// The events of this node's containers that join and leave networks of the swarm.
-final class NetworkEvents: EventSource {
+package final class NetworkEvents: EventSource {
     /// As many as Docker keeps.
     private static let countMax = 256
 
@@ -26,8 +26,11 @@ final class NetworkEvents: EventSource {
     let count = Watched(0)
     private let content = Mutex(Content())
 
+    package init() {}
+
     /// Notes all networks of a container; `isNews`: false for one that an earlier run has connected.
-    func connect(_ task: TaskID, _ container: String, to networks: [Network], isNews: Bool) {
+    package func connect(_ task: TaskID, _ container: String, to networks: [Network], isNews: Bool)
+    {
         content.withLock { content in
             let old = content.members[task]?.networks ?? []
             content.members[task] = networks.isEmpty ? nil : (container, networks)
@@ -50,7 +53,7 @@ final class NetworkEvents: EventSource {
         }
     }
 
-    func disconnect(_ task: TaskID) {
+    package func disconnect(_ task: TaskID) {
         guard let container = content.withLock({ $0.members[task]?.container }) else { return }
         connect(task, container, to: [], isNews: true)
     }

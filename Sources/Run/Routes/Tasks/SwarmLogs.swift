@@ -12,7 +12,7 @@ import Waiting
 ///
 /// While a client follows a service, its new tasks join the stream.
 struct SwarmLogs: Sendable {
-    let manager: SwarmManager
+    let manager: any LocalManager
     /// Runs this node's tasks; nil without a container engine.
     let agent: Agent?
     let request: LogRequest
@@ -37,8 +37,8 @@ struct SwarmLogs: Sendable {
     private func copyAll(to outbox: LogOutbox) async {
         await withDiscardingTaskGroup { copies in
             var known: Set<TaskID> = []
-            for await view in manager.board.values() {
-                for task in tasks(in: view.state) where known.insert(task.id).inserted {
+            for await state in manager.states() {
+                for task in tasks(in: state) where known.insert(task.id).inserted {
                     copies.addTask { await copy(task, to: outbox) }
                 }
                 if !request.follows { return }

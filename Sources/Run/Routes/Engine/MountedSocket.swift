@@ -1,20 +1,25 @@
 import DockerWire
-import JSONWire
+package import JSONWire
 import LinuxSystem
 import SwarmCore
 
 /// Decides which socket a container gets that mounts Docker's.
-struct MountedSocket: Sendable {
+package struct MountedSocket: Sendable {
     /// The engine's socket; nil without an engine.
     let engine: String?
     /// The daemon's sockets; after `waggle setup`, the second one has the place of Docker's.
     let own: [String]
 
+    package init(engine: String?, own: [String]) {
+        self.engine = engine
+        self.own = own
+    }
+
     /// The body of `containers/create` with Waggle's socket in place of the engine's.
     ///
     /// With the label `waggle.socket=engine`, on the container or its service, it is the other way
     /// round.
-    func rewrite(_ body: JSONValue, serviceLabel: String? = nil) -> JSONValue {
+    package func rewrite(_ body: JSONValue, serviceLabel: String? = nil) -> JSONValue {
         guard let engine, let waggle = own.first else { return body }
         let label = body["Labels"]?[ContainerLabel.socket]?.stringValue ?? serviceLabel
         let (old, new) = label == "engine" ? (Array(own.dropFirst()), engine) : ([engine], waggle)
@@ -33,7 +38,7 @@ struct MountedSocket: Sendable {
         }
     }
 
-    func warnings(_ body: JSONValue) -> [String] {
+    package func warnings(_ body: JSONValue) -> [String] {
         let sources = SocketMounts.sources(in: body)
         guard !sources.isEmpty, let directory = directories.first else { return [] }
         return sources.filter { Self.isSame($0, directory) }.map(SocketMounts.warning)

@@ -63,14 +63,14 @@ struct TaskCall: Sendable {
         }
     }
 
-    let around: SwarmHost.Surroundings
+    let environment: RouteEnvironment
     /// Nil if the node has no such task.
     let task: SwarmTask?
 
     func serve(_ call: IncomingCall) async throws {
         guard let task, !task.isAttachment, let container = task.status.container?.id,
             container != "",
-            let socket = around.socket.own.first
+            let socket = environment.socket.own.first
         else { throw NodeFault(.failed, "the node has no container of this task") }
         try await call.accept()
         // Through this daemon's socket, the container is described as it is here.
@@ -92,7 +92,7 @@ struct TaskCall: Sendable {
         _ http: HTTPClient
     ) async throws -> HTTPCall {
         let target = try await target(of: head, in: container, http)
-        around.logger.info(
+        environment.logger.info(
             "request of a manager for a task",
             metadata: [
                 "task": "\(task.displayName)", "manager": "\(head.manager)",

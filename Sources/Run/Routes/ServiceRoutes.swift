@@ -1,12 +1,14 @@
 import Base
-import DockerWire
-import JSONWire
+package import DockerWire
+package import JSONWire
 import Manager
 import SwarmCore
 
 /// What `waggle jobs` and `waggle rebalance` ask of a manager.
-struct ServiceRoutes: Sendable {
-    let swarm: SwarmService
+package struct ServiceRoutes: Sendable {
+    let swarm: any LocalNode
+
+    package init(swarm: any LocalNode) { self.swarm = swarm }
 
     private func state(isWriting: Bool) async throws(DockerFault) -> ClusterState {
         let newest = await swarm.manager?.current(isWriting: isWriting)
@@ -15,7 +17,7 @@ struct ServiceRoutes: Sendable {
         return newest ?? swarm.manager?.state ?? ClusterState()
     }
 
-    func jobs() async throws(DockerFault) -> JSONValue {
+    package func jobs() async throws(DockerFault) -> JSONValue {
         let state = try await state(isWriting: false)
         func time(_ time: Timestamp?) -> JSONValue {
             time.map { .time(nanoseconds: $0.nanoseconds / 1_000_000_000 * 1_000_000_000) } ?? .null
@@ -39,7 +41,7 @@ struct ServiceRoutes: Sendable {
     }
 
     /// `name`: empty for all replicated services.
-    func rebalance(_ name: String) async throws -> JSONValue {
+    package func rebalance(_ name: String) async throws -> JSONValue {
         let state = try await state(isWriting: true)
         var services = state.allServices.filter { service in
             if case .replicated? = service.spec.mode { !service.isPendingDelete } else { false }
@@ -60,7 +62,10 @@ struct ServiceRoutes: Sendable {
             services = [one]
         }
         if !services.isEmpty {
-            _ = try await swarm.driver.apply(services.map { .rebalance($0.id, isWanted: true) })
+            _ = try await swarm.manager?.propose(
+                services.map { .rebalance($0.id, isWanted: true) },
+                isRemoval: false
+            )
         }
         return ["services": .strings(services.map(\.name).sorted())]
     }

@@ -12,13 +12,13 @@ final class ContainerRoutes: Sendable {
     /// More images than a node has; the cache starts anew beyond that.
     private static let imagesMax = 1_024
 
-    private let swarm: SwarmService
-    /// Of every response.
+    private let swarm: any LocalNode
+    /// Headers added to every response.
     private let headers: [DockerReply.Header]
     /// The ports that images expose, by their ids; lists of containers lack them.
     private let exposed = Mutex<[String: [String]]>([:])
 
-    init(_ swarm: SwarmService, headers: [DockerReply.Header]) {
+    init(_ swarm: any LocalNode, headers: [DockerReply.Header]) {
         self.swarm = swarm
         self.headers = headers
     }
@@ -43,7 +43,7 @@ final class ContainerRoutes: Sendable {
             throw error as? DockerFault ?? DockerFault(500, "\(error)")
         }
         if reply == nil, let older { reply = await proxy.reply(to: older, of: request) }
-        let warnings = Self.creation(request).map(swarm.host.around.socket.warnings) ?? []
+        let warnings = Self.creation(request).map(swarm.environment.socket.warnings) ?? []
         if reply == nil, !warnings.isEmpty { reply = await proxy.send(request) }
         guard var reply else { return await proxy.pass(request, input) }
         if var created = reply.json, reply.status == 201, !warnings.isEmpty {
@@ -65,7 +65,7 @@ final class ContainerRoutes: Sendable {
     ) async throws(DockerFault) -> ClientRequest {
         var request = request
         if let body = Self.creation(request) {
-            var new = swarm.host.around.socket.rewrite(swarm.containers.resolving(in: body))
+            var new = swarm.environment.socket.rewrite(swarm.containers.resolving(in: body))
             for entry in (new["HostConfig"]?["VolumesFrom"]).texts {
                 guard let other = await proxy.inspect(String(entry.prefix { $0 != ":" })),
                     let label = GateLabel(of: other)
@@ -94,8 +94,8 @@ final class ContainerRoutes: Sendable {
         _ request: ClientRequest,
         _ proxy: EngineProxy
     ) async throws -> DockerReply? {
-        let standalone = swarm.networks.map {
-            StandaloneRoutes(containers: $0.standalone, proxy: proxy, state: swarm.manager?.state)
+        let standalone = swarm.running.standalone.map {
+            StandaloneRoutes(containers: $0, proxy: proxy, state: swarm.manager?.state)
         }
         switch request.route {
         case .listContainers: return try await list(request, proxy)
@@ -219,7 +219,7 @@ final class ContainerRoutes: Sendable {
         _ request: ClientRequest,
         _ proxy: EngineProxy
     ) async throws -> APIAnswer? {
-        guard swarm.networks != nil, let container = await proxy.inspect(name),
+        guard swarm.running.standalone != nil, let container = await proxy.inspect(name),
             swarm.containers.knows(container), let id = container["Id"]?.stringValue
         else { return nil }
         let call = try await proxy.begin(request)

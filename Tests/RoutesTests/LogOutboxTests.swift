@@ -2,7 +2,7 @@ import Foundation
 import HTTPAPI
 import Testing
 
-@testable import Daemon
+@testable import Routes
 
 @Suite("The log of many tasks for one client")
 struct LogOutboxTests {

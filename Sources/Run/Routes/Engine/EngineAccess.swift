@@ -1,19 +1,21 @@
-import DockerWire
-import HTTPAPI
+package import DockerWire
+package import HTTPAPI
 import LinuxSystem
 
 /// Who may use the routes that lead to the container engine or the swarm.
 ///
 /// These routes are for root and for those whom the engine's own socket admits, so that Waggle's
 /// socket does not open the engine to other users.
-struct EngineAccess: Sendable {
+package struct EngineAccess: Sendable {
     private static let statusBytesMax = 65_536
 
     /// The engine's socket; nil without an engine.
     let socketPath: String?
 
+    package init(socketPath: String?) { self.socketPath = socketPath }
+
     /// Throws: `DockerFault` unless the client may use the routes.
-    func check(_ peer: APIPeer?) throws(DockerFault) {
+    package func check(_ peer: APIPeer?) throws(DockerFault) {
         guard let peer else { throw Self.refusal("cannot identify the client of the socket") }
         if peer.userID == 0 || peer.userID == Host.userID { return }
         guard let socketPath, let file = SocketOwner(path: socketPath) else {
@@ -43,14 +45,14 @@ struct EngineAccess: Sendable {
 }
 
 /// Who may connect to a socket file.
-struct SocketOwner {
+package struct SocketOwner {
     let user: UInt32
     /// Nil if the file's group may not connect.
-    let group: UInt32?
-    let admitsAll: Bool
+    package let group: UInt32?
+    package let admitsAll: Bool
 
     /// Returns nil if there is no such file.
-    init?(path: String) {
+    package init?(path: String) {
         guard let file = try? FileAccess(path: path) else { return nil }
         user = file.user
         group = file.mode & 0o020 == 0 ? nil : file.group

@@ -1,17 +1,17 @@
-import Agent
+package import Agent
 import Base
 import DockerWire
 import FoundationEssentials
 import JSONWire
-import LinuxSystem
+package import LinuxSystem
 import Names
-import SwarmCore
+package import SwarmCore
 
 /// The `hosts`, `hostname` and `resolv.conf` of containers for which the engine writes none.
 ///
 /// The engine mounts them from `TASK/own`. Before a task starts, that becomes a link to
 /// `TASK/docker/containers/ID`, because programs look for their container's id in `mountinfo`.
-struct NameFolders: Sendable {
+package struct NameFolders: Sendable {
     private static let names = ["hosts", "resolv.conf", "hostname"]
 
     let path: String
@@ -20,7 +20,7 @@ struct NameFolders: Sendable {
     private func exists(_ path: String) -> Bool { (try? FileIdentity(path: path)) != nil }
 
     /// Nil for a container that has the engine's files.
-    func paths(of id: TaskID) -> NameFiles.Paths? {
+    package func paths(of id: TaskID) -> NameFiles.Paths? {
         guard exists(folder(id)) else { return nil }
         return NameFiles.Paths(
             hosts: folder(id) + "/hosts",
@@ -41,7 +41,7 @@ struct NameFolders: Sendable {
     }
 
     /// Completes the files of a container that is about to start.
-    func complete(_ id: TaskID, container: String, hostname: String) throws {
+    package func complete(_ id: TaskID, container: String, hostname: String) throws {
         let (files, target) = (FileManager.default, "docker/containers/\(container)")
         guard NameRule.isContainerID(container), exists("\(path)/\(id)") else { return }
         if !exists("\(path)/\(id)/\(target)") {
@@ -58,19 +58,19 @@ struct NameFolders: Sendable {
     }
 
     /// Gives the files to the container's root.
-    func remap(_ id: TaskID, by owners: OwnerMap) throws(SystemError) {
+    package func remap(_ id: TaskID, by owners: OwnerMap) throws(SystemError) {
         let (user, group) = owners.onNode(user: 0, group: 0)
         for name in Self.names where exists(folder(id)) {
             try MemoryFolder.give("\(folder(id))/\(name)", user: user, group: group)
         }
     }
 
-    func remove(_ id: TaskID) throws {
+    package func remove(_ id: TaskID) throws {
         if exists("\(path)/\(id)") { try FileManager.default.removeItem(atPath: "\(path)/\(id)") }
     }
 
     /// Removes the files of containers that went while the daemon was away.
-    func removeAll(but known: [TaskID]) throws {
+    package func removeAll(but known: [TaskID]) throws {
         let all = (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
         for id in Set(all.compactMap { TaskID($0) }).subtracting(known) { try remove(id) }
     }

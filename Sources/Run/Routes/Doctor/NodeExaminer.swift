@@ -35,18 +35,17 @@ struct NodeExaminer: Sendable {
     /// A query for the name servers of the root.
     private static let query: [UInt8] = [0x57, 0x44, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0, 2, 0, 1]
 
-    let around: SwarmHost.Surroundings
-    /// Nil outside of a swarm.
-    let member: Member?
-    let networks: MemberNetworks?
+    let swarm: any LocalNode
+    let host: any ExaminedHost
+    private var networks: PathMonitor? { swarm.running.paths }
 
     // MARK: The machine
 
     func machine() async -> MachineState {
         async let upstreams = silentUpstreams()
-        let (engine, root) = await around.engine.examine()
-        let directories = [around.folder.stateDirectory] + [root].compactMap { $0 }
-        var machine = await onThread { [address = member?.tunnel] in
+        let (engine, root) = await swarm.engine.examine()
+        let directories = [swarm.environment.stateDirectory] + [root].compactMap { $0 }
+        var machine = await onThread { [address = swarm.running.member?.tunnel] in
             MachineReader.read(directories: directories, address: address)
         }
         (machine.version, machine.engineProblem) = (WaggleVersion.text, engine)
@@ -56,18 +55,16 @@ struct NodeExaminer: Sendable {
         let probed: [Finding.Check] =
             [.quorum, .vxlan] + (engine == nil ? [] : [.engine])
             + (hasTools ? [] : [.subnets, .firewall])
-        let problems = await around.problems.value?() ?? []
+        let problems = await swarm.problems(of: swarm.node(), isThorough: true)
         machine.known = problems.filter { !probed.contains($0.check) }.map(\.finding)
         return machine
     }
 
     private func silentUpstreams() async -> [String] {
         let servers =
-            (try? await around.loop.perform {
-                $0.publication.routes.defaults.filter { $0.scope == nil && !$0.isStreamOnly }.map(
-                    \.address
-                )
-            }) ?? []
+            await host.upstreams().defaults.filter { $0.scope == nil && !$0.isStreamOnly }.map(
+                \.address
+            )
         let results = await onThread {
             try? Probe.run(
                 servers.map { .datagram($0, Self.query) },

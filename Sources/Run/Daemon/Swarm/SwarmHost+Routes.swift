@@ -1,0 +1,48 @@
+import DataPlane
+import Names
+import Node
+import NodeStore
+import Routes
+
+extension SwarmHost: ServingHost {
+    var environment: RouteEnvironment {
+        RouteEnvironment(
+            engine: around.engine,
+            socket: around.socket,
+            machine: around.machine,
+            stateDirectory: around.folder.stateDirectory,
+            logger: around.logger
+        )
+    }
+
+    var networkParts: RunningParts {
+        var parts = RunningParts()
+        (parts.standalone, parts.networkEvents) = (networks?.standalone, networks?.tasks.events)
+        parts.paths = networks?.paths
+        return parts
+    }
+
+    func nameProblems() async -> [NodeProblem] {
+        (try? await around.loop.perform { Reports.problems($0) }) ?? []
+    }
+
+    func networkProblems(isThorough: Bool) async -> [NodeProblem] {
+        guard let networks else { return [] }
+        let rules = networks.plane.warnings.map(networks.named) + networks.tasks.relay.problems
+        return await networks.clashes(isThorough: isThorough).map {
+            NodeProblem(.subnets, networks.named($0))
+        }
+            + rules.map { NodeProblem(.firewall, $0) }
+            + networks.paths.problems.map { NodeProblem(.vxlan, $0) }
+            + networks.tasks.gates.problems.map { NodeProblem(.node, $0) }
+    }
+
+    func upstreams() async -> UpstreamRoutes {
+        (try? await around.loop.perform { $0.publication.routes }) ?? UpstreamRoutes(defaults: [])
+    }
+}
+
+extension SwarmService<SwarmHost> {
+    /// Nil unless the node takes part in a swarm.
+    var networks: MemberNetworks? { driver.status.parts == nil ? nil : host.networks }
+}

@@ -1,0 +1,29 @@
+import DockerWire
+import Journal
+import Raft
+import RaftNode
+import Routes
+import SwarmCore
+import Waiting
+
+extension SwarmManager: LocalManager {
+    func states() -> any AsyncSequence<ClusterState, Never> { board.values().map { $0.state } }
+
+    func propose(_ commands: [Command], isRemoval: Bool) async throws(DockerFault) -> [Outcome] {
+        // The rest of the log is kept for removals, and for the ends of their tasks.
+        if isLeading, !isRemoval, let refusal = refusal(from: .scarce) { throw refusal }
+        do {
+            var outcomes = [Outcome](repeating: .applied([]), count: commands.count)
+            for refusal in try await apply(commands).refusals where refusal.place < commands.count {
+                outcomes[refusal.place] = .rejected(refusal.rejection)
+            }
+            return outcomes
+        } catch RaftNodeError.refused(.tooLarge(let bytes, let limit)) {
+            throw DockerFault(400, "the spec has \(bytes) bytes; the limit is \(limit)")
+        } catch RaftNodeError.refused(.noStorage) {
+            throw DockerFault(507, "the leader's disk is full; free space in its state directory")
+        } catch {
+            throw faultWithoutLeader
+        }
+    }
+}

@@ -1,0 +1,99 @@
+package import Agent
+package import ClusterPort
+package import DockerWire
+package import Logging
+package import Node
+package import SwarmCore
+
+/// All that the routes and the doctor see of the node that they run on.
+package protocol LocalNode: AnyObject, Sendable {
+    var environment: RouteEnvironment { get }
+    var running: RunningParts { get }
+    var containers: LocalContainers { get }
+    /// The node's membership and machine.
+    func node() async -> DockerNode
+    /// The node's list of problems; `isThorough`: whether to read the machine's routes now.
+    func problems(of node: DockerNode, isThorough: Bool) async -> [NodeProblem]
+    /// Creates, joins, changes or leaves a swarm.
+    func execute(_ order: SwarmOrder) async -> DockerReply
+}
+
+/// The manager that runs on this node.
+package protocol LocalManager: Sendable {
+    var node: NodeID { get }
+    /// For calls to other nodes.
+    var port: ManagerPort { get }
+    var events: EventHistory { get }
+    /// The newest state that it has applied.
+    var state: ClusterState { get }
+    /// The error for a change that no leader takes.
+    var faultWithoutLeader: DockerFault { get }
+    /// The state now and after each change, until the manager stops.
+    func states() -> any AsyncSequence<ClusterState, Never>
+    /// The state with everything that was committed before; nil without a leader.
+    func current(isWriting: Bool) async -> ClusterState?
+    /// Applies commands as one entry; a nearly full disk takes only removals.
+    func propose(_ commands: [Command], isRemoval: Bool) async throws(DockerFault) -> [Outcome]
+}
+
+/// The parts of a node that run at one moment; all are nil outside of a swarm.
+package struct RunningParts: Sendable {
+    package var member: Member?
+    package var manager: (any LocalManager)?
+    package var agent: Agent?
+    package var standalone: StandaloneContainers?
+    package var networkEvents: NetworkEvents?
+    package var paths: PathMonitor?
+
+    package init() {}
+}
+
+/// What stays the same while the daemon runs.
+package struct RouteEnvironment: Sendable {
+    package let engine: EngineLink
+    package let logger: Logger
+    let socket: MountedSocket
+    let machine: DockerNode.Machine
+    let stateDirectory: String
+
+    package init(
+        engine: EngineLink,
+        socket: MountedSocket,
+        machine: DockerNode.Machine,
+        stateDirectory: String,
+        logger: Logger
+    ) {
+        self.engine = engine
+        self.socket = socket
+        self.machine = machine
+        self.stateDirectory = stateDirectory
+        self.logger = logger
+    }
+}
+
+extension LocalNode {
+    var manager: (any LocalManager)? { running.manager }
+    var engine: EngineLink { environment.engine }
+
+    /// Lets this node answer the calls of managers.
+    package func register(with calls: CallHandlers, host: any ExaminedHost) {
+        calls.register(.log) { [weak self] call, task, query in
+            guard let self else { return }
+            try await SwarmLogs.send(
+                containers.assignment.tasks[task],
+                query,
+                from: running.agent,
+                to: call
+            )
+        }
+        calls.register(.container) { [weak self] call, task, _ in
+            guard let self else { return }
+            try await TaskCall(environment: environment, task: containers.assignment.tasks[task])
+                .serve(call)
+        }
+        calls.register(.examination) { [weak self] call, _, _ in
+            guard let self else { return }
+            try await NodeExaminer(swarm: self, host: host).serve(call)
+        }
+    }
+}
