@@ -28,7 +28,7 @@ struct TypeTests {
         ],
         "a simulated world, which holds everything that its checks compare": [
             "ClusterWorld", "CompactWorld", "GossipWorld", "RaftCluster", "SwarmWorld",
-            "TableWorld", "WorkWorld",
+            "EngineState", "TableWorld", "WorkWorld",
         ],
     ]
 

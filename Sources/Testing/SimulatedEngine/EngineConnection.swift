@@ -59,13 +59,27 @@ final class EngineConnection: ChannelInboundHandler {
             if case .events(let labels) = answer {
                 state.listen(EventStream(channel: channel, labels: labels))
             }
+            if case .log(_, let id) = answer {
+                state.sessions.followers[ObjectIdentifier(channel)] = (id, channel)
+            }
             return (answer, latency)
         }
         guard let answer else { return }
         if case .nothing = answer { return channel.close(promise: nil) }
+        if case .exec(let greeting) = answer {
+            try? channel.pipeline.syncOperations.addHandler(
+                ExecEcho(greeting: greeting),
+                position: .first
+            )
+            return
+        }
         let isLast = !head.isKeepAlive
         // Events may come at once, and need the head before them.
         if case .events = answer { return Self.send(answer, to: channel, isLast: isLast) }
+        if case .log(let lines, _) = answer {
+            Self.send(answer, to: channel, isLast: isLast)
+            return Self.write(lines, to: channel)
+        }
         if latency == 0 { return Self.send(answer, to: channel, isLast: isLast) }
         channel.eventLoop.scheduleTask(in: .milliseconds(latency)) {
             Self.send(answer, to: channel, isLast: isLast)
@@ -83,7 +97,7 @@ final class EngineConnection: ChannelInboundHandler {
             headers.add(name: "Content-Type", value: "application/json")
         case .empty(let code): status = code
         case .bytes(let content): bytes = content
-        case .events, .nothing: bytes = nil
+        case .events, .log, .exec, .nothing: bytes = nil
         }
         let hasBody = status != 204 && status != 304
         if let bytes, hasBody { headers.add(name: "Content-Length", value: String(bytes.count)) }
@@ -103,8 +117,11 @@ final class EngineConnection: ChannelInboundHandler {
         if isLast { isSent.whenComplete { _ in channel.close(promise: nil) } }
     }
 
-    /// Sends a part of an answer that has no end yet.
-    static func write(_ bytes: [UInt8], to channel: any Channel) {
+    /// Sends a part of an answer that has no end yet; nil ends it.
+    static func write(_ bytes: [UInt8]?, to channel: any Channel) {
+        guard let bytes else {
+            return channel.writeAndFlush(HTTPServerResponsePart.end(nil), promise: nil)
+        }
         let part = HTTPServerResponsePart.body(.byteBuffer(ByteBuffer(bytes: bytes)))
         channel.writeAndFlush(part, promise: nil)
     }

@@ -6,6 +6,8 @@ struct EngineRequest {
     /// Without the version.
     let path: [String]
     let query: [String: String]
+    /// Such as `v1.41`; empty if the path has none.
+    private(set) var version = ""
     /// Registry credentials.
     let auth: String?
     let body: [UInt8]
@@ -14,7 +16,7 @@ struct EngineRequest {
         let halves = target.split(separator: "?", maxSplits: 1)
         var path = (halves.first ?? "").split(separator: "/").map { Self.decode($0) }
         if let first = path.first, first.hasPrefix("v"), first.dropFirst().first?.isNumber == true {
-            path.removeFirst()
+            version = path.removeFirst()
         }
         var query: [String: String] = [:]
         for pair in halves.dropFirst().first?.split(separator: "&") ?? [] {
@@ -64,6 +66,10 @@ enum EngineAnswer {
     case bytes([UInt8])
     /// Events follow until the connection ends.
     case events(labels: [String])
+    /// New lines of this container follow until it ends.
+    case log([UInt8], of: String)
+    /// The connection belongs to an `ExecEcho` from now on.
+    case exec(greeting: String)
     /// The connection closes.
     case nothing
 
@@ -75,13 +81,14 @@ enum EngineAnswer {
 extension EngineState {
     mutating func answer(_ request: EngineRequest) -> EngineAnswer {
         count("\(request.method) \(request.path.first ?? "") \(request.path.last ?? "")")
+        count(request.version)
         switch (request.method, request.path.first, request.path.count) {
         case (_, "_ping", 1): return .bytes(Array("OK".utf8))
         case ("GET", "version", 1):
             return .json(
                 200,
                 [
-                    "Version": .string(podman ?? "20.10.24"), "ApiVersion": "1.41",
+                    "Version": .string(podman ?? "20.10.24"), "ApiVersion": .string(apiVersion),
                     "MinAPIVersion": "1.12",
                     "Components": [["Name": podman == nil ? "Engine" : "Podman Engine"]],
                 ]
@@ -103,6 +110,7 @@ extension EngineState {
             )
         case ("GET", "plugins", 1): return .json(200, .array(plugins))
         case ("GET", "events", 1): return .events(labels: request.filter("label"))
+        case (_, "exec", 3): return exec(request)
         case (_, "images", _): return image(request)
         case ("GET", "containers", 2) where request.path[1] == "json": return list(request)
         case ("POST", "containers", 2) where request.path[1] == "create": return create(request)
@@ -172,9 +180,12 @@ extension EngineState {
             if podman != nil, request.query["since"] == "" {
                 return .failure(400, "failed to parse query parameter 'since'")
             }
-            let time =
-                request.query["timestamps"] == "true" ? "1970-01-01T00:00:01.000000002Z " : ""
-            return .bytes(container.log.flatMap { Self.frame(time + $0 + "\n") })
+            return container.log(for: request)
+        case ("POST", "exec"): return createExec(in: container)
+        case ("GET", "archive"): return .bytes(container.archive)
+        case ("PUT", "archive"):
+            store(request.body, in: id)
+            return .empty(200)
         case ("DELETE", ""):
             if container.isRunning, request.query["force"] != "1" {
                 return .failure(409, "You cannot remove a running container \(id)")
@@ -191,11 +202,6 @@ extension EngineState {
     /// The engine completes a name without a tag.
     private func has(_ image: String) -> Bool {
         images.contains(image) || images.contains(image + ":latest")
-    }
-
-    private static func frame(_ text: String) -> [UInt8] {
-        let count = UInt16(clamping: text.utf8.count)
-        return [1, 0, 0, 0, 0, 0, UInt8(count >> 8), UInt8(count & 255)] + text.utf8
     }
 
     private mutating func image(_ request: EngineRequest) -> EngineAnswer {

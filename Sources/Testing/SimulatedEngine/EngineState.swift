@@ -20,7 +20,10 @@ package struct EngineState {
         /// The engine's log of health checks.
         var checks: [JSONValue] = []
         package var starts = 0
-        package var log: [String] = []
+        /// With the times of the lines, in Unix nanoseconds.
+        var log: [(time: Int64, text: String)] = []
+        /// What `docker cp` has stored last.
+        package var archive: [UInt8] = []
 
         package var labels: JSONValue { body["Labels"] ?? .object([]) }
         package var image: String { body["Image"]?.stringValue ?? "" }
@@ -64,11 +67,16 @@ package struct EngineState {
     package var latencyMilliseconds: Int64 = 0
     /// The state of the engine's own swarm mode.
     package var swarm = "inactive"
+    /// The newest version of the API that it serves.
+    package var apiVersion = "1.41"
+    var sessions = EngineSessions()
     /// The version of a podman, whose refusals the engine then has.
     package var podman: String?
     /// The credentials that came with pulls.
     package var credentials: [String] = []
     /// How many requests came, by method, first and last word of the path: `POST containers start`.
+    ///
+    /// They are also counted by their versions: `v1.41`.
     package private(set) var requests: [String: Int] = [:]
     /// Streams of events, and all other open connections.
     private var listeners: [ObjectIdentifier: EventStream] = [:]
@@ -105,6 +113,7 @@ package struct EngineState {
     mutating func disconnect(_ channel: any Channel) {
         connections[ObjectIdentifier(channel)] = nil
         listeners[ObjectIdentifier(channel)] = nil
+        sessions.followers[ObjectIdentifier(channel)] = nil
     }
 
     mutating func disconnectAll() -> [any Channel] {
@@ -158,6 +167,7 @@ package struct EngineState {
     package mutating func end(_ name: String, code: Int32) {
         guard let container = find(name), container.isRunning else { return }
         containers[container.id]?.state = .exited(code: code)
+        send(nil, toFollowersOf: container)
         tell(container, "die", ["exitCode": .string(String(code))])
     }
 
@@ -188,9 +198,19 @@ package struct EngineState {
     }
 
     /// Adds a line to a container's log.
-    package mutating func write(_ line: String, to name: String) {
+    package mutating func write(_ line: String, to name: String, at time: Int64 = 1_000_000_002) {
         guard let container = find(name) else { return }
-        containers[container.id]?.log.append(line)
+        containers[container.id]?.log.append((time, line))
+        send(container.logBytes((time, line), hasTime: true), toFollowersOf: container)
+    }
+
+    mutating func store(_ archive: [UInt8], in id: String) { containers[id]?.archive = archive }
+
+    private mutating func send(_ line: [UInt8]?, toFollowersOf container: Container) {
+        for (key, follower) in sessions.followers where follower.container == container.id {
+            events.append(EventStream.Event(channel: follower.channel, line: line))
+            if line == nil { sessions.followers[key] = nil }
+        }
     }
 
     private mutating func tell(
@@ -220,7 +240,8 @@ package struct EngineState {
 struct EventStream {
     struct Event {
         let channel: any Channel
-        let line: [UInt8]
+        /// Nil ends the answer.
+        let line: [UInt8]?
 
         func send() { EngineConnection.write(line, to: channel) }
     }
