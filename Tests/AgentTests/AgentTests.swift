@@ -334,15 +334,13 @@ struct AgentTests {
             }
             var log = try await agent.log(of: try #require(managers.task(task.id)), LogQuery())
             var frames: [LogFrame] = []
-            while let frame = try await log.next() { frames.append(frame) }
+            while let lines = try await log.next() { frames += lines }
             #expect(frames == ["one\n", "two\n"].map { LogFrame(.output, Array($0.utf8)) })
             var query = LogQuery()
             query.hasTimes = true
             var timedLog = try await agent.log(of: try #require(managers.task(task.id)), query)
-            let timed = try #require(try await timedLog.next()).timed
-            #expect(timed.time == Timestamp(nanoseconds: 1_000_000_002))
-            #expect(timed.text == Array("one\n".utf8))
-            #expect(frames[0].bytes == [1, 0, 0, 0, 0, 0, 0, 4] + Array("one\n".utf8))
+            let timed = try await timedLog.next()?.first?.text
+            #expect(timed == Array("1970-01-01T00:00:01.000000002Z one\n".utf8))
         }
     }
 }

@@ -96,7 +96,7 @@ struct PodmanTests {
                 }
                 engine.with { $0.write("hello", to: "web.1.task1") }
                 var log = try await agent.log(of: task, LogQuery())
-                #expect(try await log.next()?.text == Array("hello\n".utf8))
+                #expect(try await log.next()?.first?.text == Array("hello\n".utf8))
                 managers.want(task.id, .shutdown)
                 try await engine.wait { $0.find("waggle-net-task1")?.isRunning == false }
                 #expect(engine.with { $0.containers.count } == 2)

@@ -183,3 +183,11 @@ struct OrderTests {
         )
     }
 }
+
+extension LogLine {
+    fileprivate func bytes(for request: LogRequest) -> [UInt8] {
+        var bytes: [UInt8] = []
+        write(for: request, to: &bytes)
+        return bytes
+    }
+}

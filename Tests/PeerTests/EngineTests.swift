@@ -68,7 +68,7 @@ struct EngineTests {
         let name = first.displayName
         #expect(try await engine.docker("exec", name, "sh", "-c", "echo $SLOT") == "1")
         var log = try await agent.log(of: try #require(managers.task(first.id)), LogQuery())
-        let frame = try await log.next()
+        let frame = try await log.next()?.first
         #expect(frame == LogFrame(.output, Array("hello\n".utf8)))
 
         managers.want(second.id, .shutdown)

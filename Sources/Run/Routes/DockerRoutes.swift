@@ -84,7 +84,7 @@ package struct DockerRoutes: Sendable {
             guard let manager else {
                 return whole(.failure(DockerFault(503, "this node is not a swarm manager")))
             }
-            return SwarmLogs(manager: manager, agent: swarm.running.agent, request: request).answer
+            return SwarmLogs(swarm: swarm, manager: manager, request: request).answer
         case .events(let wanted):
             let all: [(any EventSource)?] = [manager?.events, swarm.running.networkEvents]
             var begin: (@Sendable () async throws -> HTTPCall)?

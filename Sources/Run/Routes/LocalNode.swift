@@ -79,12 +79,9 @@ extension LocalNode {
     package func register(with calls: CallHandlers, host: any ExaminedHost) {
         calls.register(.log) { [weak self] call, task, query in
             guard let self else { return }
-            try await SwarmLogs.send(
-                containers.assignment.tasks[task],
-                query,
-                from: running.agent,
-                to: call
-            )
+            try await readLog(of: containers.assignment.tasks[task], query) {
+                try await call.write(lines: $0)
+            }
         }
         calls.register(.container) { [weak self] call, task, _ in
             guard let self else { return }

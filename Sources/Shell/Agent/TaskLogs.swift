@@ -1,6 +1,5 @@
 import Base
 import HTTPClient
-import JSONWire
 import LinuxSystem
 package import SwarmCore
 
@@ -9,23 +8,6 @@ extension LogQuery {
         let limits = [("since", since), ("until", until), ("tail", tail)].filter { $0.1 != "" }
         return "?stdout=\(hasOutput)&stderr=\(hasErrors)&follow=\(follows)&timestamps=\(hasTimes)"
             + limits.map { "&\($0.0)=\(EngineClient.escape($0.1))" }.joined()
-    }
-}
-
-extension LogFrame {
-    /// The time at the beginning of the text, if the query asked for times, and the rest.
-    package var timed: (time: Timestamp?, text: [UInt8]) {
-        guard let end = text.prefix(40).firstIndex(of: 0x20),
-            let time = RFC3339.nanoseconds(String(decoding: text[..<end], as: UTF8.self))
-        else { return (nil, text) }
-        return (Timestamp(nanoseconds: time), Array(text[(end + 1)...]))
-    }
-
-    /// The frame as the Engine API sends it: stream, three zeros, length, text.
-    package var bytes: [UInt8] {
-        let count = UInt32(text.count)
-        let length = [24, 16, 8, 0].map { UInt8(truncatingIfNeeded: count >> UInt32($0)) }
-        return [stream.rawValue, 0, 0, 0] + length + text
     }
 }
 
@@ -45,8 +27,6 @@ package struct TaskLog {
     package let isTerminal: Bool
     private let follows: Bool
     private var bytes: [UInt8] = []
-    /// The part of `bytes` that was returned already.
-    private var taken = 0
     private var lastRead = Moment.zero
     private var isBusy = false
 
@@ -58,32 +38,39 @@ package struct TaskLog {
         follows = query.follows
     }
 
-    /// The next frame; nil at the end of the log.
-    package mutating func next() async throws(EngineFault) -> LogFrame? {
-        if isTerminal { return try await read().map { LogFrame(.output, $0) } }
-        guard try await fill(8) else { return nil }
-        guard let stream = LogFrame.Stream(rawValue: bytes[taken]) else {
-            throw .unreadable("the log has no stream \(bytes[taken])")
-        }
-        let count = bytes[taken + 4..<taken + 8].reduce(0) { $0 << 8 | Int($1) }
-        guard count <= Self.frameBytesMax else { throw .unreadable("a line has \(count) bytes") }
-        _ = try await fill(8 + count)
-        defer { taken += 8 + count }
-        return LogFrame(stream, Array(bytes[taken + 8..<taken + 8 + count]))
-    }
-
-    /// Reads until that many bytes wait; returns false if the log has ended before them.
-    private mutating func fill(_ count: Int) async throws(EngineFault) -> Bool {
-        while bytes.count - taken < count {
-            bytes.removeFirst(taken)
-            taken = 0
-            guard let part = try await read() else {
-                if bytes.isEmpty { return false }
-                throw .unreadable("the log ends within a frame")
+    /// All lines that have arrived, at least one; nil at the end of the log.
+    package mutating func next() async throws(EngineFault) -> [LogFrame]? {
+        while let part = try await read() {
+            if isTerminal {
+                return stride(from: 0, to: part.count, by: Self.frameBytesMax).map {
+                    LogFrame(.output, Array(part[$0...].prefix(Self.frameBytesMax)))
+                }
             }
             bytes += part
+            let frames = try takeFrames()
+            if !frames.isEmpty { return frames }
         }
-        return true
+        if bytes.isEmpty { return nil }
+        throw .unreadable("the log ends within a frame")
+    }
+
+    /// Each frame has its stream, three zeros, its length and its text.
+    private mutating func takeFrames() throws(EngineFault) -> [LogFrame] {
+        var (frames, taken) = ([LogFrame](), 0)
+        while bytes.count - taken >= 8 {
+            guard let stream = LogFrame.Stream(rawValue: bytes[taken]) else {
+                throw .unreadable("the log has no stream \(bytes[taken])")
+            }
+            let count = bytes[taken + 4..<taken + 8].reduce(0) { $0 << 8 | Int($1) }
+            guard count <= Self.frameBytesMax else {
+                throw .unreadable("a line has \(count) bytes")
+            }
+            if bytes.count - taken < 8 + count { break }
+            frames.append(LogFrame(stream, Array(bytes[taken + 8..<taken + 8 + count])))
+            taken += 8 + count
+        }
+        bytes.removeFirst(taken)
+        return frames
     }
 
     /// Returns what has arrived, and lets it collect first if the log is busy.

@@ -91,25 +91,24 @@ package struct LogLine: Sendable {
         self.text = text
     }
 
-    /// The bytes for a client.
+    /// Appends the bytes for a client.
     ///
     /// Without a terminal each line is a frame: the stream, three zeros, and the length in four
     /// bytes.
-    package func bytes(for request: LogRequest) -> [UInt8] {
+    package func write(for request: LogRequest, to line: inout [UInt8]) {
+        let start = line.count
         // The length is written at the end.
-        var line: [UInt8] = request.hasTerminal ? [] : [stream.rawValue, 0, 0, 0, 0, 0, 0, 0]
-        line.reserveCapacity(text.count + 200)
+        if !request.hasTerminal { line += [stream.rawValue, 0, 0, 0, 0, 0, 0, 0] }
         if request.hasTimestamps {
             line += RFC3339.text(nanoseconds: time.nanoseconds, isFixed: true).utf8
             line.append(32)
         }
         if request.hasDetails, let origin { line += origin.details }
         line += text
-        if request.hasTerminal { return line }
-        let count = UInt32(clamping: line.count - 8)
+        if request.hasTerminal { return }
+        let count = UInt32(clamping: line.count - start - 8)
         for place in 0..<4 {
-            line[4 + place] = UInt8(truncatingIfNeeded: count >> (24 - 8 * place))
+            line[start + 4 + place] = UInt8(truncatingIfNeeded: count >> (24 - 8 * place))
         }
-        return line
     }
 }

@@ -23,7 +23,7 @@ final class LogOutbox: Sendable {
         (news, signal) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
     }
 
-    /// Adds a line, and waits while the client is far behind.
+    /// Adds whole lines, and waits while the client is far behind.
     func add(_ line: [UInt8]) async {
         let (isFirst, isFull) = state.withLock { state in
             defer { state.bytes += line }

@@ -12,9 +12,8 @@ import Waiting
 ///
 /// While a client follows a service, its new tasks join the stream.
 struct SwarmLogs: Sendable {
+    let swarm: any LocalNode
     let manager: any LocalManager
-    /// Runs this node's tasks; nil without a container engine.
-    let agent: Agent?
     let request: LogRequest
 
     var answer: APIAnswer {
@@ -36,13 +35,17 @@ struct SwarmLogs: Sendable {
     /// While a client follows, the server cancels this task when the client disconnects.
     private func copyAll(to outbox: LogOutbox) async {
         await withDiscardingTaskGroup { copies in
-            var known: Set<TaskID> = []
+            var (known, isNew) = (Set<TaskID>(), false)
             for await state in manager.states() {
                 for task in tasks(in: state) where known.insert(task.id).inserted {
-                    copies.addTask { await copy(task, to: outbox) }
+                    let follower = LogFollower(request, of: task, isNew: isNew, at: .now)
+                    copies.addTask { await copy(task, follower, to: outbox) }
                 }
                 if !request.follows { return }
+                isNew = true
             }
+            // The manager has stopped.
+            copies.cancelAll()
         }
     }
 
@@ -56,70 +59,61 @@ struct SwarmLogs: Sendable {
         return tasks.filter { $0.node != nil && $0.status.container != nil }
     }
 
-    private func copy(_ task: SwarmTask, to outbox: LogOutbox) async {
-        var origin: LogLine.Origin?
-        if let node = task.node, let service = task.service {
-            origin = LogLine.Origin(node: node, service: service, task: task.id)
-        }
-        do {
-            if task.node == manager.node, let agent {
-                var log = try await agent.log(of: task, query)
-                while let frame = try await log.next() { await outbox.add(bytes(frame, origin)) }
-            } else {
-                let call = manager.port.call(about: task.id, query)
-                while let lines = try await call.readLines() {
-                    await outbox.add(lines.flatMap { bytes($0, origin) })
-                }
+    /// While the client follows, asks again until it has all lines of a task that has ended.
+    private func copy(_ task: SwarmTask, _ follower: LogFollower, to outbox: LogOutbox) async {
+        var follower = follower
+        let id = task.node ?? .none
+        let node = "\(id) (\(manager.state.node(id)?.hostname ?? "removed"))"
+        repeat {
+            let hasEnded = manager.state.task(task.id)?.observed.isTerminal ?? true
+            var failure: CallFailure?
+            do {
+                try await read(task, follower.query) { await outbox.add(follower.take($0)) }
+            } catch {
+                if Task.isCancelled { return }
+                failure = error as? CallFailure ?? .refused("\(error)")
             }
-        } catch EngineFault.refused(status: 404, _) {
-            // The container may have been removed meanwhile.
-        } catch {
-            // `docker` would end at a message of the daemon, and the other tasks' logs go on.
-            let text = "Error grabbing logs: no log from node \(task.node ?? .none): \(error)\n"
-            let line = LogLine(.errors, Array(text.utf8), time: .now, origin: origin)
-            await outbox.add(line.bytes(for: request))
-        }
+            await outbox.add(follower.end(failure, on: node, at: .now))
+            if !request.follows || hasEnded && failure == nil { return }
+        } while await canResume(task.id, after: follower.pause)
     }
 
-    /// Answers a manager's call for the log of one of this node's tasks.
-    static func send(
-        _ task: SwarmTask?,
+    private func canResume(_ task: TaskID, after pause: Duration) async -> Bool {
+        // The state does not show a quick restart of a daemon or an engine.
+        guard (try? await Task.sleep(for: pause)) != nil else { return false }
+        for await state in manager.states() {
+            guard let canResume = LogFollower.canResume(task, in: state) else { break }
+            if canResume { return true }
+        }
+        return false
+    }
+
+    private func read(
+        _ task: SwarmTask,
         _ query: LogQuery,
-        from agent: Agent?,
-        to call: IncomingCall
+        _ take: ([LogFrame]) async -> Void
     ) async throws {
-        guard let task, let agent else {
+        if task.node == manager.node { return try await swarm.readLog(of: task, query, take) }
+        let call = manager.port.call(about: task.id, query)
+        while let lines = try await call.readLines() { await take(lines) }
+    }
+}
+
+extension LocalNode {
+    /// Passes on the log of one of this node's tasks, in batches.
+    func readLog(
+        of task: SwarmTask?,
+        _ query: LogQuery,
+        _ take: ([LogFrame]) async throws -> Void
+    ) async throws {
+        guard let task, let agent = running.agent else {
             throw CallFailure.refused("the node does not have this task")
         }
         do {
             var log = try await agent.log(of: task, query)
-            while let line = try await log.next() { try await call.write(lines: [line]) }
+            while let lines = try await log.next() { try await take(lines) }
         } catch EngineFault.refused(status: 404, _) {
             // The container may have been removed meanwhile.
         }
-    }
-
-    private var query: LogQuery {
-        var query = LogQuery()
-        query.follows = request.follows
-        query.hasOutput = request.hasOutput
-        query.hasErrors = request.hasErrors
-        query.hasTimes = request.hasTimestamps
-        if let since = request.since {
-            let (seconds, rest) = since.nanoseconds.quotientAndRemainder(dividingBy: 1_000_000_000)
-            let fraction = String(rest)
-            query.since =
-                "\(seconds)." + String(repeating: "0", count: 9 - fraction.count) + fraction
-        }
-        query.tail = request.tail.map { "\($0)" } ?? "all"
-        return query
-    }
-
-    /// The frame as the client gets it; the text of a terminal stays as it is.
-    private func bytes(_ frame: LogFrame, _ origin: LogLine.Origin?) -> [UInt8] {
-        if request.hasTerminal { return frame.text }
-        let (time, text) = request.hasTimestamps ? frame.timed : (nil, frame.text)
-        let stream = frame.stream == .errors ? LogLine.Stream.errors : .output
-        return LogLine(stream, text, time: time ?? .zero, origin: origin).bytes(for: request)
     }
 }
