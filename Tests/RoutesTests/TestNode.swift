@@ -57,6 +57,8 @@ final class TestNode {
             )
             try await worker.join(manager)
             try await body(manager, worker)
+        } catch is ExpectationFailedError {
+            // Recorded already.
         } catch {
             Issue.record(error)
         }

@@ -2,6 +2,7 @@ import DockerWire
 import HTTPAPI
 import HTTPClient
 import JSONWire
+import LinuxSystem
 
 /// A request to Docker's routes, parsed once, with what Waggle changes before the engine gets it.
 struct ClientRequest: Sendable {
@@ -25,6 +26,15 @@ struct ClientRequest: Sendable {
     var bodyMode: DockerRoute.BodyMode { route.bodyMode(hasUpgrade: http.header("Upgrade") != nil) }
     /// Nil unless the body is JSON.
     var json: JSONValue? { try? JSONValue(parsing: body, limits: .request) }
+
+    /// Whether the client is a `docker inspect` on this machine.
+    ///
+    /// Its request for a container equals that of `docker exec`, but only after a 404 does it ask
+    /// for a task, with the types that users' templates expect.
+    var isOfInspectCommand: Bool {
+        let words = http.peer.map { ProcessWatch.command(of: $0.processID) } ?? []
+        return words.first { ["inspect", "exec", "logs", "cp", "top"].contains($0) } == "inspect"
+    }
 
     var body: [UInt8] {
         get { http.body }

@@ -141,12 +141,16 @@ package struct DockerRoutes: Sendable {
     private func pass(_ request: ClientRequest, _ input: APIInput) async -> APIAnswer {
         do throws(DockerFault) {
             var request = request
-            // A manager needs no engine of its own to reach other nodes.
-            if let task = await remote.task(
-                of: request.route,
-                { try? await swarm.engine.proxy() }
-            ) {
-                guard task.node == swarm.manager?.node else {
+            if case .exec(let id, _) = request.route, let task = remote.task(ofExec: id) {
+                return try await remote.answer(request, input, for: task)
+            }
+            if let (task, name) = await task(of: request) {
+                if case .container(_, .inspect) = request.route, name.isID(of: task) {
+                    return whole(
+                        .json(task.asContainer(in: swarm.manager?.state ?? ClusterState()))
+                    )
+                }
+                guard task.node == swarm.running.member?.id else {
                     return try await remote.answer(request, input, for: task)
                 }
                 request = request.with(container: task.status.container?.id)
@@ -155,6 +159,17 @@ package struct DockerRoutes: Sendable {
         } catch {
             return whole(.failure(error))
         }
+    }
+
+    /// The task that a request names; a container of this node's engine comes first.
+    private func task(of request: ClientRequest) async -> (SwarmTask, TaskName)? {
+        guard case .container(let text, _) = request.route, request.route.responder == .anyEngine,
+            let name = TaskName(text), let task = swarm.task(named: name),
+            !(name.isID(of: task) && request.isOfInspectCommand)
+        else { return nil }
+        if task.node == swarm.running.member?.id, text == task.status.container?.id { return nil }
+        // A manager needs no engine of its own to reach other nodes.
+        return await (try? swarm.engine.proxy())?.inspect(text) == nil ? (task, name) : nil
     }
 }
 

@@ -75,6 +75,12 @@ extension LocalNode {
     var manager: (any LocalManager)? { running.manager }
     var engine: EngineLink { environment.engine }
 
+    /// A manager knows all tasks, and a worker its own.
+    package func task(named name: TaskName) -> SwarmTask? {
+        if let state = manager?.state { return name.task(in: state) }
+        return name.task(among: containers.assignment.allTasks) { _ in environment.machine.name }
+    }
+
     /// Lets this node answer the calls of managers.
     package func register(with calls: CallHandlers, host: any ExaminedHost) {
         calls.register(.log) { [weak self] call, task, query in

@@ -75,11 +75,3 @@ extension DockerCall {
         return states
     }
 }
-
-extension SwarmTask {
-    /// `service.slot`, or `service.node` for services with a task on each node.
-    fileprivate var shortName: String {
-        let place = slot == 0 ? node?.description ?? "" : String(dockerSlot)
-        return "\(template.value.serviceAnnotations.name).\(place)"
-    }
-}

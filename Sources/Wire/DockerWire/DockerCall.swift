@@ -76,7 +76,10 @@ struct DockerCall {
             "task",
             text,
             id: { TaskID($0).flatMap { state.task($0) }.flatMap { isShown($0) ? $0 : nil } },
-            named: { _ in [] },
+            named: { text in
+                guard let name = TaskName(text), case .place = name else { return [] }
+                return name.task(in: state).map { [$0] } ?? []
+            },
             prefix: { text in
                 TaskID(text).map { state.tasks(prefix: $0).filter { isShown($0) } } ?? []
             }

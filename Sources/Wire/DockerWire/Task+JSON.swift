@@ -54,9 +54,6 @@ extension SwarmTask {
         return out.value
     }
 
-    /// The slot as Docker counts: those of jobs begin at 0, and clients wait for that one.
-    var dockerSlot: UInt64 { jobIteration != nil && slot > 0 ? slot - 1 : slot }
-
     private var statusJSON: JSONValue {
         var out = ObjectWriter()
         let time = status.time == .zero ? meta.createdAt : status.time

@@ -4,6 +4,7 @@ import HTTPAPI
 import JSONWire
 import Names
 import Node
+import Routes
 import SwarmCore
 
 /// Finds the resolver that a user means by `--from`, and adds what the swarm knows to explanations.
@@ -19,10 +20,9 @@ struct ResolverSearch: Sendable {
         if let exact = all.first(where: { $0.request.name == text }) { return exact }
         let containers = swarm.containers
         func isID(_ id: String?) -> Bool { text.utf8.count >= 4 && id?.hasPrefix(text) == true }
+        let isNamed = matcher(for: text)
         let tasks = containers.assignment.allTasks.filter { task in
-            text != ""
-                && (task.displayName.hasPrefix(text + ".") || isID("\(task.id)")
-                    || isID(task.status.container?.id))
+            isNamed(task) || isID("\(task.id)") || isID(task.status.container?.id)
         }
         let standalone = containers.standalone.values.filter {
             $0.setup.name == text || isID($0.container)
@@ -38,12 +38,19 @@ struct ResolverSearch: Sendable {
         throw DockerFault(404, absence(of: text))
     }
 
+    /// Whether a text is the name of a task or of its service.
+    private func matcher(for text: String) -> (SwarmTask) -> Bool {
+        let named = TaskName(text).flatMap { swarm.task(named: $0) }?.id
+        return { $0.id == named || text != "" && $0.template.value.serviceAnnotations.name == text }
+    }
+
     private func absence(of text: String) -> String {
         let state = swarm.manager?.state ?? ClusterState()
         let network = state.network(named: text)?.id
+        let isNamed = matcher(for: text)
         let nodes = state.allTasks.filter { task in
             task.observed == .running
-                && (task.displayName.hasPrefix(text + ".")
+                && (isNamed(task)
                     || task.attachments.contains { $0.network == network })
         }
         .compactMap { $0.node.flatMap { state.node($0)?.hostname } }

@@ -31,21 +31,9 @@ final class RemoteTasks: Sendable {
 
     init(_ swarm: any LocalNode) { self.swarm = swarm }
 
-    /// The task that a request is for; nil if it is for a container of this node's engine.
-    func task(of route: DockerRoute, _ proxy: () async -> EngineProxy?) async -> SwarmTask? {
-        guard let manager = swarm.manager,
-            route.responder == .anyEngine
-        else { return nil }
-        switch route {
-        case .exec(let id, _):
-            return execs.withLock { $0.last { $0.id == id } }.flatMap {
-                manager.state.task($0.task)
-            }
-        case .container(let name, _):
-            guard let task = manager.state.task(ofContainer: name) else { return nil }
-            return await proxy()?.inspect(name) == nil ? task : nil
-        default: return nil
-        }
+    /// The task of an exec that was created on another node.
+    func task(ofExec id: String) -> SwarmTask? {
+        execs.withLock { $0.last { $0.id == id } }.flatMap { swarm.manager?.state.task($0.task) }
     }
 
     func answer(

@@ -107,6 +107,8 @@ extension SwarmTask {
         task.status.appliedBy = nil
         task.status.appliedAt = .zero
         task.desired = desired
+        // The name of a task depends on whether it belongs to a job.
+        task.jobIteration = jobIteration
         task.attachments = attachments
         task.genericResources = genericResources
         return task
