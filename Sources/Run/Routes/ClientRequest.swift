@@ -15,8 +15,11 @@ struct ClientRequest: Sendable {
     private(set) var http: APIRequest
     private(set) var docker: DockerRequest
 
-    init(_ http: APIRequest) throws(DockerFault) {
-        docker = try DockerRequest(http)
+    init(
+        _ http: APIRequest,
+        versions: ClosedRange<DockerVersion> = DockerVersion.own
+    ) throws(DockerFault) {
+        docker = try DockerRequest(http, versions: versions)
         self.http = http
         self.http.path = docker.path
     }
@@ -55,6 +58,13 @@ struct ClientRequest: Sendable {
         if let container { new.docker.replaceSegment(at: 1, with: container) }
         if let action { new.docker.replaceSegment(at: 2, with: action) }
         (new.http.path, new.http.sentTarget) = (new.docker.path, nil)
+        return new
+    }
+
+    /// The same request for a reply in the engine's default format.
+    var withoutAccept: ClientRequest {
+        var new = self
+        new.http.headers.removeAll { $0.name.lowercased() == "accept" }
         return new
     }
 

@@ -14,16 +14,11 @@ package struct DockerRoutes: Sendable {
     private let access: EngineAccess
     private let containers: ContainerRoutes
     private let remote: RemoteTasks
-    /// Headers added to every response.
-    private let headers: [DockerReply.Header]
 
     package init(swarm: any LocalNode, access: EngineAccess) {
         self.swarm = swarm
         self.access = access
-        var node = DockerNode()
-        node.machine = swarm.environment.machine
-        headers = DockerAPI.headers(node)
-        containers = ContainerRoutes(swarm, headers: headers)
+        containers = ContainerRoutes(swarm)
         remote = RemoteTasks(swarm)
     }
 
@@ -39,7 +34,8 @@ package struct DockerRoutes: Sendable {
 
     package func answer(_ http: APIRequest, _ input: APIInput) async -> APIAnswer {
         do throws(DockerFault) {
-            let request = try ClientRequest(http)
+            let versions = await swarm.engine.versions(for: DockerVersion(in: http.path))
+            let request = try ClientRequest(http, versions: versions)
             if !request.route.isOpen { try access.check(http.peer) }
             return switch request.route.responder {
             case .node, .swarm: await decide(request, input)
@@ -61,6 +57,7 @@ package struct DockerRoutes: Sendable {
             isOutdated = newest == nil
         }
         var node = await swarm.node()
+        node.machine.apiVersion = swarm.engine.versions.upperBound
         if docker.method == "POST" { node.socketDirectories = swarm.environment.socket.directories }
         if request.route == .info {
             node.problems = await swarm.problems(of: node, isThorough: false).map(\.text)
@@ -89,13 +86,14 @@ package struct DockerRoutes: Sendable {
             let all: [(any EventSource)?] = [manager?.events, swarm.running.networkEvents]
             var begin: (@Sendable () async throws -> HTTPCall)?
             if let engine = try? await swarm.engine.proxy(within: .seconds(3)) {
-                begin = { try await engine.begin(request) }
+                begin = { try await engine.begin(request.withoutAccept) }
             }
             if manager == nil, begin == nil { return await pass(request, input) }
             return SwarmEvents(
                 sources: all.compactMap { $0 },
                 containers: { [swarm] in swarm.containers },
                 request: wanted,
+                format: EventFormat(accept: request.http.header("Accept"), docker.version),
                 engine: begin
             ).answer
         case .engine: return await pass(request, input)
@@ -133,7 +131,7 @@ package struct DockerRoutes: Sendable {
     }
 
     private func whole(_ reply: DockerReply) -> APIAnswer {
-        .whole(APIResponse(reply, common: headers))
+        .whole(APIResponse(reply, common: swarm.headers))
     }
 
     // MARK: The engine

@@ -75,6 +75,14 @@ extension LocalNode {
     var manager: (any LocalManager)? { running.manager }
     var engine: EngineLink { environment.engine }
 
+    /// Headers added to every response.
+    var headers: [DockerReply.Header] {
+        var node = DockerNode()
+        node.machine = environment.machine
+        node.machine.apiVersion = engine.versions.upperBound
+        return DockerAPI.headers(node)
+    }
+
     /// A manager knows all tasks, and a worker its own.
     package func task(named name: TaskName) -> SwarmTask? {
         if let state = manager?.state { return name.task(in: state) }

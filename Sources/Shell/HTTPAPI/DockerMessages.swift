@@ -3,15 +3,19 @@ package import DockerWire
 extension DockerRequest {
     /// The request without its transport.
     ///
-    /// Throws: `DockerFault` for a version of the API that this build does not speak.
-    package init(_ request: APIRequest) throws(DockerFault) {
+    /// Throws: `DockerFault` for a version of the API that is not among `versions`.
+    package init(
+        _ request: APIRequest,
+        versions: ClosedRange<DockerVersion> = DockerVersion.own
+    ) throws(DockerFault) {
         try self.init(
             method: request.method,
             path: request.path,
             query: request.query.map { ($0.name, $0.value) },
             contentType: request.header("Content-Type") ?? "",
             registryAuth: request.header("X-Registry-Auth"),
-            body: request.body
+            body: request.body,
+            versions: versions
         )
     }
 }

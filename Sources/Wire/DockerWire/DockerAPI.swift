@@ -30,7 +30,7 @@ package enum DockerAPI {
     /// Headers of every response.
     package static func headers(_ node: DockerNode) -> [DockerReply.Header] {
         [
-            .init("Api-Version", "\(DockerVersion.newest)"),
+            .init("Api-Version", "\(node.machine.apiVersion)"),
             .init("Docker-Experimental", "false"),
             .init("Ostype", "linux"),
             .init("Server", "Waggle/\(node.machine.version) (linux)"),

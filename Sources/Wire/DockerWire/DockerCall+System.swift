@@ -32,7 +32,7 @@ extension DockerCall {
                     engine.flatMap { $0.status == 200 ? $0.json : nil } ?? machine.versions
                 var components = version["Components"]?.arrayValue ?? []
                 for (key, value) in [
-                    ("ApiVersion", DockerVersion.newest), ("MinAPIVersion", .oldest),
+                    ("ApiVersion", machine.apiVersion), ("MinAPIVersion", .oldest),
                 ] {
                     version[key] = .string("\(value)")
                     if let place = components.firstIndex(where: { $0["Name"] == "Engine" }) {

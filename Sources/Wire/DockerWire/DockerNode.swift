@@ -42,6 +42,8 @@ package struct DockerNode: Sendable {
         package var memoryBytes: Int64 = 0
         /// The version of the container engine; empty without one.
         package var engineVersion = ""
+        /// The newest version of the API that the node serves.
+        package var apiVersion = DockerVersion.newest
         /// Why the container engine cannot be used.
         package var engineProblem = ""
         /// Headers by which the engine tells clients of its features, such as `Builder-Version`.

@@ -20,14 +20,15 @@ package struct DockerRequest: Sendable {
 
     /// `path` has all segments, with or without a version such as `v1.50`.
     ///
-    /// Throws: `DockerFault` for a version that this build does not speak.
+    /// Throws: `DockerFault` for a version that is not among `versions`.
     package init(
         method: String,
         path: [String],
         query: [(name: String, value: String)] = [],
         contentType: String = "",
         registryAuth: String? = nil,
-        body: [UInt8] = []
+        body: [UInt8] = [],
+        versions: ClosedRange<DockerVersion> = DockerVersion.own
     ) throws(DockerFault) {
         self.method = method
         self.path = path
@@ -35,10 +36,10 @@ package struct DockerRequest: Sendable {
         self.contentType = contentType
         self.registryAuth = registryAuth
         self.body = body
-        version = .newest
+        version = versions.upperBound
         route = DockerRoute(method: method, path: path)
         guard let named = DockerVersion(in: path) else { return }
-        try named.check()
+        try named.check(in: versions)
         version = named
         namesVersion = true
         self.path.removeFirst()
@@ -119,6 +120,8 @@ package struct DockerVersion: Hashable, Comparable, Sendable, CustomStringConver
 
     package static let oldest = DockerVersion(major: 1, minor: 24)
     package static let newest = DockerVersion(major: 1, minor: 51)
+    /// What a node serves with any engine; it also serves the other versions of its engine.
+    package static let own = oldest...newest
 
     package init(major: UInt32, minor: UInt32) {
         self.major = major
@@ -146,19 +149,19 @@ package struct DockerVersion: Hashable, Comparable, Sendable, CustomStringConver
         (left.major, left.minor) < (right.major, right.minor)
     }
 
-    fileprivate func check() throws(DockerFault) {
-        if self < .oldest {
+    fileprivate func check(in versions: ClosedRange<DockerVersion>) throws(DockerFault) {
+        if self < versions.lowerBound {
             throw DockerFault(
                 400,
                 "client version \(self) is too old. Minimum supported API version is "
-                    + "\(Self.oldest), please upgrade your client to a newer version"
+                    + "\(versions.lowerBound), please upgrade your client to a newer version"
             )
         }
-        if self > .newest {
+        if self > versions.upperBound {
             throw DockerFault(
                 400,
                 "client version \(self) is too new. Maximum supported API version is "
-                    + "\(Self.newest)"
+                    + "\(versions.upperBound)"
             )
         }
     }

@@ -49,6 +49,25 @@ package struct EventRequest: Sendable {
     ]
 }
 
+/// The content type of a stream of events; clients choose it since API 1.52.
+package enum EventFormat: String, Sendable {
+    case json = "application/json"
+    case lines = "application/jsonl"
+    case delimited = "application/x-ndjson"
+    case sequence = "application/json-seq"
+
+    /// The first known type in the header `Accept`.
+    package init(accept: String?, _ version: DockerVersion) {
+        let wanted = (accept ?? "").split { ",; ".contains($0) }.compactMap {
+            Self(rawValue: String($0))
+        }
+        self = version < DockerVersion(major: 1, minor: 52) ? .json : wanted.first ?? .json
+    }
+
+    /// What precedes each event (RFC 7464).
+    package var separator: [UInt8] { self == .sequence ? [0x1e] : [] }
+}
+
 extension Timestamp {
     fileprivate var text: String { RFC3339.text(nanoseconds: nanoseconds, isFixed: true) }
 }

@@ -22,8 +22,20 @@ extension LocalContainers {
     package func isTask(_ container: JSONValue) -> Bool { task(of: container) != nil }
 
     /// An entry of `docker system df`.
-    package static func describe(used container: JSONValue) -> JSONValue? {
+    private static func describe(used container: JSONValue) -> JSONValue? {
         isPause(container) ? nil : SocketMounts.restore(GateLabel.restore(container))
+    }
+
+    /// The reply to `docker system df`; API 1.52 has moved its containers to `ContainerUsage`.
+    package static func describe(usage: JSONValue) -> JSONValue {
+        var usage = usage
+        if let all = usage["Containers"]?.arrayValue {
+            usage["Containers"] = .array(all.compactMap(describe(used:)))
+        }
+        if let all = usage["ContainerUsage"]?["Items"]?.arrayValue {
+            usage["ContainerUsage"]?["Items"] = .array(all.compactMap(describe(used:)))
+        }
+        return usage
     }
 
     /// An entry of `docker ps`; `exposed`: the ports of its image.

@@ -32,6 +32,7 @@ extension Network {
         out.add("Options", driverOptions.jsonIfAny ?? .null)
         out.add("Labels", spec.annotations.labels.json)
         if let members {
+            if version >= DockerVersion(major: 1, minor: 52) { out.add("Status", members.status) }
             out.add(ifAny: "Peers", members.peers)
             if isVerbose, members.services != [:] { out.add("Services", members.services) }
         }

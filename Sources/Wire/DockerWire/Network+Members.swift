@@ -41,6 +41,34 @@ struct NetworkMembers {
         }
     }
 
+    /// How many addresses of each subnet are in use, and how many are left for new tasks.
+    var status: JSONValue {
+        let attachments =
+            state.tasks(on: network.id).filter { !$0.observed.isTerminal }.flatMap(\.attachments)
+            + state.allNodes.flatMap(\.attachments)
+        let virtual = state.services(on: network.id).flatMap { $0.endpoint?.virtualIPs ?? [] }
+        let taken =
+            attachments.filter { $0.network == network.id }.flatMap(\.addresses)
+            + virtual.filter { $0.network == network.id }.map(\.address)
+        var out = ObjectWriter()
+        for subnet in network.subnets ?? [] {
+            guard case .v4(let first) = subnet.block.network else { continue }
+            // Docker counts the subnet's first and last address as in use.
+            let last = IPv4Address(first.value | UInt32.max >> UInt32(subnet.block.prefixBits))
+            let used = Set(taken.map(\.address) + [subnet.gateway, .v4(first), .v4(last)])
+            let pool = subnet.range ?? subnet.block
+            let free = (1 << (32 - pool.prefixBits)) - used.count { pool.contains($0) }
+            out.add(
+                "\(subnet.block)",
+                [
+                    "IPsInUse": .integer(used.count { subnet.block.contains($0) }),
+                    "DynamicIPsAvailable": .integer(free),
+                ]
+            )
+        }
+        return ["IPAM": ["Subnets": out.value]]
+    }
+
     /// The services of the network with their tasks, by name.
     var services: JSONValue {
         var out = ObjectWriter()

@@ -13,14 +13,11 @@ final class ContainerRoutes: Sendable {
     private static let imagesMax = 1_024
 
     private let swarm: any LocalNode
-    /// Headers added to every response.
-    private let headers: [DockerReply.Header]
     /// The ports that images expose, by their ids; lists of containers lack them.
     private let exposed = Mutex<[String: [String]]>([:])
 
-    init(_ swarm: any LocalNode, headers: [DockerReply.Header]) {
+    init(_ swarm: any LocalNode) {
         self.swarm = swarm
-        self.headers = headers
     }
 
     /// Answers any request for the engine.
@@ -50,7 +47,7 @@ final class ContainerRoutes: Sendable {
             created["Warnings"] = .strings(created["Warnings"].texts + warnings)
             reply.body = .json(created)
         }
-        return .whole(APIResponse(reply, common: headers))
+        return .whole(APIResponse(reply, common: swarm.headers))
     }
 
     /// The body of a request that creates a container.
@@ -206,11 +203,8 @@ final class ContainerRoutes: Sendable {
     /// `docker system df`.
     private func usage(_ request: ClientRequest, _ proxy: EngineProxy) async -> DockerReply {
         let reply = await proxy.send(request)
-        guard var usage = reply.json, let all = usage["Containers"]?.arrayValue else {
-            return reply
-        }
-        usage["Containers"] = .array(all.compactMap(LocalContainers.describe(used:)))
-        return .json(usage)
+        guard let usage = reply.json, reply.status == 200 else { return reply }
+        return .json(LocalContainers.describe(usage: usage))
     }
 
     /// `docker stats`, with the traffic of the interfaces that the engine does not know.

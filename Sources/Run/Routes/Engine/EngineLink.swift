@@ -5,6 +5,7 @@ import HTTPClient
 import JSONWire
 import LinuxSystem
 import SwarmCore
+import Synchronization
 
 /// The container engine for requests that do not concern tasks.
 ///
@@ -46,12 +47,28 @@ package actor EngineLink {
 
     private let http: HTTPClient?
     private let node: AgentNode
+    /// The API versions of the engine when it last answered.
+    private let served = Mutex<ClosedRange<DockerVersion>?>(nil)
     private var finding = Answer(value: Finding())
     private var connection = Answer<Result<EngineProxy, EngineProblem>?>(value: nil)
 
     package init(socketPath: String?, machine: DockerNode.Machine) {
         http = socketPath.map { HTTPClient(socketPath: $0) }
         node = AgentNode(id: .none, hostname: machine.name, platform: machine.platform)
+    }
+
+    /// The API versions that the node serves: its own, and those of its engine.
+    nonisolated var versions: ClosedRange<DockerVersion> {
+        let engine = served.withLock { $0 } ?? DockerVersion.own
+        return min(engine.lowerBound, .oldest)...max(engine.upperBound, .newest)
+    }
+
+    /// The same for a client's request; asks an engine that may be new, or upgraded.
+    nonisolated func versions(for wanted: DockerVersion?) async -> ClosedRange<DockerVersion> {
+        if wanted.map(versions.contains) != true, wanted != nil || served.withLock({ $0 == nil }) {
+            _ = await connect(within: wanted == nil ? .milliseconds(250) : .seconds(10))
+        }
+        return versions
     }
 
     /// What is known of the engine, at most two seconds old if it answers in time.
@@ -116,6 +133,7 @@ package actor EngineLink {
             Task {
                 do throws(EngineProblem) {
                     let proxy = try await EngineProxy(http)
+                    served.withLock { $0 = proxy.versions }
                     connection.settle(.success(proxy))
                 } catch {
                     // The next request tries again at once.

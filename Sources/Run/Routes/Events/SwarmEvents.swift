@@ -13,11 +13,12 @@ struct SwarmEvents: Sendable {
     /// What the node knows of its containers at the moment.
     let containers: @Sendable () -> LocalContainers
     let request: EventRequest
+    let format: EventFormat
     /// Asks the engine for its own events; nil without one.
     let engine: (@Sendable () async throws -> HTTPCall)?
 
     var answer: APIAnswer {
-        let head = APIResponse(status: 200, contentType: "application/json", body: [])
+        let head = APIResponse(status: 200, contentType: format.rawValue, body: [])
         return .stream(head) { output in
             try await withThrowingDiscardingTaskGroup { group in
                 if let engine {
@@ -50,7 +51,7 @@ struct SwarmEvents: Sendable {
         var lines = JSONLines(call)
         while let event = try await lines.next() {
             guard let event = containers().describe(event: event) else { continue }
-            try await output.write(event.bytes + [0x0a])
+            try await output.write(format.separator + event.bytes + [0x0a])
         }
     }
 
@@ -81,7 +82,9 @@ struct SwarmEvents: Sendable {
     ) async throws -> Int {
         let (events, count) = history.events(after: seen)
         for event in events {
-            if let line = request.line(for: event) { try await output.write(line) }
+            if let line = request.line(for: event) {
+                try await output.write(format.separator + line)
+            }
         }
         return count
     }

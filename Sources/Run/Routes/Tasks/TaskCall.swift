@@ -20,7 +20,10 @@ struct TaskCall: Sendable {
     struct Head: Codable {
         let manager: String
         let method: String
+        /// At most 1.51, which every node serves.
         let version: String
+        /// Missing from an older manager.
+        let clientVersion: String?
         let path: [String]
         /// With its question mark.
         let query: String
@@ -35,8 +38,9 @@ struct TaskCall: Sendable {
             let (request, docker, mode) = (client.http, client.docker, client.bodyMode)
             self.manager = manager
             (method, version, path) = (
-                client.method, "\(docker.version)", docker.path
+                client.method, "\(min(docker.version, .newest))", docker.path
             )
+            clientVersion = "\(docker.version)"
             query = String(request.target.drop { $0 != "?" })
             (isRaw, isChunked) = (mode == .raw, mode == .streamed && request.method == "PUT")
             let framing =
@@ -148,10 +152,14 @@ struct TaskCall: Sendable {
         _ http: HTTPClient
     ) async throws -> String {
         let refusal = NodeFault(.failed, "this request is not allowed for a task on another node")
-        guard let version = DockerVersion(head.version), !head.query.contains(" "),
+        guard let wanted = DockerVersion(head.clientVersion ?? head.version),
+            !head.query.contains(" "),
             head.query.first ?? "?" == "?", head.route.responder == .anyEngine,
             let action = head.path.last
         else { throw refusal }
+        // The manager's engine may serve other versions than this node's.
+        let served = await environment.engine.versions(for: wanted)
+        let version = min(max(wanted, served.lowerBound), served.upperBound)
         switch head.route {
         case .container:
             return "/v\(version)/containers/\(container)/\(action)\(head.query)"
