@@ -159,6 +159,7 @@ struct SpecTests {
             ).status
         }
         #expect(try update(&swarm, "", nil) == 200)
+        #expect(try update(&swarm, "", "") == 200)
         #expect(stored(swarm) == "first")
         #expect(try update(&swarm, "", "second") == 200)
         #expect(stored(swarm) == "second")

@@ -34,7 +34,8 @@ package struct DockerRequest: Sendable {
         self.path = path
         self.query = query
         self.contentType = contentType
-        self.registryAuth = registryAuth
+        // Docker takes an empty header for none.
+        self.registryAuth = registryAuth == "" ? nil : registryAuth
         self.body = body
         version = versions.upperBound
         route = DockerRoute(method: method, path: path)
