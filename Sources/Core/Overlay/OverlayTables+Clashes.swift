@@ -10,16 +10,38 @@ extension OverlayTables {
         }
         let used = Set(containers.flatMap(\.legs).map(\.network))
         let ours = networks.filter { used.contains($0.id) }.sorted { $0.id < $1.id }
-        return ours.flatMap { network in
-            network.gateways.compactMap { gateway -> OverlayProblem? in
-                let subnet = gateway.subnet
-                guard let route = others.first(where: { $0.overlaps(subnet) }) else { return nil }
-                return OverlayProblem(
-                    .network(network.id),
-                    "its subnet \(subnet) hides this node's route to \(route) from its containers;"
-                        + " create it again with another --subnet"
-                )
+        return gatewayClashes(with: routes)
+            + ours.flatMap { network in
+                network.gateways.compactMap { gateway -> OverlayProblem? in
+                    let subnet = gateway.subnet
+                    guard let route = others.first(where: { $0.overlaps(subnet) }) else {
+                        return nil
+                    }
+                    return OverlayProblem(
+                        .network(network.id),
+                        "its subnet \(subnet) hides this node's route to \(route) from its containers;"
+                            + " create it again with another --subnet"
+                    )
+                }
             }
+    }
+
+    private func gatewayClashes(with routes: [CIDR]) -> [OverlayProblem] {
+        guard let own = gateway?.address, case .v4(let first) = own.subnet.network else {
+            return []
+        }
+        // The kernel adds these routes for the bridge itself.
+        let last = IPv4Address(first.value | UInt32.max >> UInt32(own.prefixBits))
+        let ours =
+            [own.subnet]
+            + [first, own.address, last].compactMap { CIDR(around: .v4($0), prefixBits: 32) }
+        return routes.filter { own.subnet.contains($0) && !ours.contains($0) }.prefix(1).map {
+            route in
+            OverlayProblem(
+                .gateway,
+                "its subnet \(own.subnet) hides this node's route to \(route) from its containers;"
+                    + " remove the route, or restart the machine with it, so that the bridge moves"
+            )
         }
     }
 }
