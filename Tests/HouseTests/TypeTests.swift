@@ -16,7 +16,7 @@ struct TypeTests {
         ],
         "the fields of a message, object or command that others define": [
             "CommandRecord", "ContainerSpec", "DecodedMessage", "EndpointCommand.Add",
-            "SandboxCommand.Add", "SwarmTask",
+            "MachineState", "SandboxCommand.Add", "SwarmTask",
         ],
         "what an engine knows of one peer, network, question or connection": [
             "AttachedNetwork", "CompactNode", "Forwarder.Exchange", "PeerProgress", "RaftHost",

@@ -75,5 +75,13 @@ final class TestHost: ServingHost, NodeNetworks {
     func release() {}
     func nameProblems() -> [NodeProblem] { listed.value }
     func networkProblems(isThorough: Bool) -> [NodeProblem] { [] }
+    func gossipMembers() -> [IPAddress: GossipNote]? { [:] }
+
+    func readMachine(directories: [String], address: IPAddress?) -> MachineState {
+        var machine = MachineState()
+        machine.nftables = "1.0.6"
+        return machine
+    }
+
     func upstreams() -> UpstreamRoutes { routes.value }
 }

@@ -18,9 +18,7 @@ package struct NodeProblem: Hashable, Sendable {
     /// The problem as the doctor reports it.
     package var finding: Finding {
         let parts = text.split(separator: "; ", maxSplits: 1).map { String($0) }
-        let fix =
-            check == .managerPort
-            ? "waggle doctor on a manager, which needs port 2377/tcp open" : "journalctl -u waggle"
+        let fix = "see the daemon's log"
         return Finding("", check, parts.first ?? "", fix: parts.dropFirst().first ?? fix)
     }
 }

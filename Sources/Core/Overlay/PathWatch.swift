@@ -132,6 +132,22 @@ extension OverlayTables {
         return PathProbe(path: path, address: meshAddress, bytes: min(bytes, largest))
     }
 
+    /// Whether gossip has brought the way to a node's address on the ingress network.
+    package func knows(_ meshAddress: IPv4Address, on node: IPv4Address) -> Bool {
+        mesh.flatMap { peers[$0.network.id] }?.contains {
+            $0.address == meshAddress && $0.node == node
+        } == true
+    }
+
+    /// The TCP ports of the mesh that have tasks, and that no setting closes at this address.
+    package func openPorts(at address: IPAddress) -> [NodePort] {
+        guard mesh != nil, !address.isV6, publishedAt.contains(where: { $0.contains(address) })
+        else { return [] }
+        return ports.filter {
+            $0.key.transport == .tcp && !$0.value.isEmpty && limits[$0.key.number] == nil
+        }.keys.sorted()
+    }
+
     /// The networks that are in the kernel.
     package var usedNetworks: [OverlayNetwork] {
         let used = Set(containers.flatMap(\.legs).map(\.network))

@@ -44,6 +44,8 @@ package struct RunningParts: Sendable {
     package var standalone: StandaloneContainers?
     package var networkEvents: NetworkEvents?
     package var paths: PathMonitor?
+    /// Whether the kernel has the node's networks.
+    package var hasNetworks = false
 
     package init() {}
 }

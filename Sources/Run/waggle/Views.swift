@@ -157,7 +157,12 @@ package enum Views {
         let nodes = document["nodes"]?.arrayValue ?? []
         let place =
             nodes.count == 1 ? Table.printable(Table.cell(nodes[0])) : "\(nodes.count) nodes"
-        return lines.isEmpty ? "No faults on \(place)." : lines.joined(separator: "\n")
+        let unchecked = (document["unchecked"]?.arrayValue ?? []).map { check in
+            let words = ["node", "what", "why"].map { Table.cell(check[$0]) }
+            return Table.printable("\(words[0]): could not check \(words[1]): \(words[2]).")
+        }
+        let verdict = "No faults on \(place)\(unchecked.isEmpty ? "" : ", as far as checked")."
+        return ((lines.isEmpty ? [verdict] : lines) + unchecked).joined(separator: "\n")
     }
 
     static func table(

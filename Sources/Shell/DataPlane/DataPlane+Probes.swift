@@ -80,15 +80,6 @@ extension DataPlane {
         return found
     }
 
-    /// Begins to note the pings that reach this node through the ingress network.
-    package func listenForPings() async -> ProbeListener? {
-        let path = settings.path(of: .network(.mesh))
-        return try? await onThread { () throws(OverlayProblem) in
-            try? NetworkNamespace.inside(path: path) { () throws(SystemError) in try ProbeListener()
-            }
-        }.get()
-    }
-
     /// Keeps new connections away from the backends behind these paths.
     package func avoid(_ paths: Set<OverlayPath>) async {
         let tables = tables

@@ -287,6 +287,11 @@ package final class DataPlane: Sendable {
         problems { $0.isShared || $0 == .container(.mesh) || $0 == .encryption }
     }
 
+    /// The published ports that other programs have.
+    package var takenPorts: [OverlayProblem] {
+        problems { if case .port = $0 { true } else { false } }
+    }
+
     /// How often the node's rules were restored after another program removed or changed them.
     package var restorations: Int { state.withLock { $0.memory.restorations } }
 

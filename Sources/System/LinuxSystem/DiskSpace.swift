@@ -6,6 +6,8 @@ package struct DiskSpace: Sendable {
     package let free: UInt64
     /// The free bytes that this process may use; 0 without a free inode.
     package let usable: UInt64
+    /// Nil for a file system that counts none.
+    package let freeInodes: UInt64?
 
     package init(of path: String) throws(SystemError) {
         var status = statvfs()
@@ -14,7 +16,7 @@ package struct DiskSpace: Sendable {
         free = UInt64(status.f_bavail) * UInt64(status.f_frsize)
         // Root may use the reserved blocks. Some file systems, such as btrfs, count no inodes.
         let blocks = geteuid() == 0 ? status.f_bfree : status.f_bavail
-        let hasInode = status.f_files == 0 || status.f_ffree > 0
-        usable = hasInode ? UInt64(blocks) * UInt64(status.f_frsize) : 0
+        freeInodes = status.f_files == 0 ? nil : UInt64(status.f_ffree)
+        usable = freeInodes != 0 ? UInt64(blocks) * UInt64(status.f_frsize) : 0
     }
 }

@@ -15,18 +15,28 @@ package enum Probe: Hashable, Sendable {
         case silent
     }
 
-    /// The time in milliseconds after which a ping or a datagram is sent again.
+    /// The time in milliseconds after which a probe is sent again.
     private static let repeatMilliseconds: UInt64 = 300
     private static let echoToken = UInt64.max
 
     /// Sends all probes at once, and blocks until each has a result or the time is over.
     ///
-    /// `source`: the address to send pings and connections from; nil lets the kernel choose.
+    /// `source`: the address to send from; nil lets the kernel choose.
     package static func run(
         _ probes: [Probe],
         from source: IPv4Address? = nil,
         milliseconds: UInt64
     ) throws(SystemError) -> [Result] {
+        try exchange(probes, from: source, milliseconds: milliseconds).results
+    }
+
+    /// The same, with the beginning of each datagram's reply, by the place of its probe.
+    package static func exchange(
+        _ probes: [Probe],
+        from source: IPv4Address? = nil,
+        milliseconds: UInt64
+    ) throws(SystemError) -> (results: [Result], replies: [Int: [UInt8]]) {
+        var replies: [Int: [UInt8]] = [:]
         let poller = try Poller()
         let end = Clock.now().advanced(milliseconds: milliseconds)
         var results = [Result?](repeating: nil, count: probes.count)
@@ -50,26 +60,35 @@ package enum Probe: Hashable, Sendable {
         var (next, events) = (Moment.zero, [Poller.Event]())
         while results.contains(nil), Clock.now() < end {
             if next <= Clock.now() {
+                let isRepeat = next != .zero
                 next = Clock.now().advanced(milliseconds: repeatMilliseconds)
                 for (place, probe) in probes.enumerated() where results[place] == nil {
                     probe.send(by: sockets[place] ?? pings, id: id, number: UInt16(clamping: place))
+                    // TCP itself waits a second. The first socket stays, for a slow network.
+                    guard isRepeat, case .connect = probe,
+                        let socket = try? ProbeSocket(probe, from: source)
+                    else { continue }
+                    try poller.add(socket.raw, token: UInt64(probes.count + place), for: .write)
+                    sockets[probes.count + place] = socket
                 }
             }
             try poller.wait(until: min(next, end), into: &events)
             for event in events where event.token != echoToken {
                 guard let socket = sockets.removeValue(forKey: Int(event.token)) else { continue }
                 let error = Sockets.pendingError(of: socket.raw)
-                results[Int(event.token)] =
-                    error.map { $0.isRefused ? .refused : .silent } ?? .answered
+                let place = Int(event.token) % probes.count
+                if results[place] != nil { continue }
+                results[place] = error.map { $0.isRefused ? .refused : .silent } ?? .answered
+                if case .datagram = probes[place] { replies[place] = socket.receive() }
             }
-            for (_, icmp) in pings?.packets() ?? [] where icmp.count >= 8 && icmp[0] == 0 {
+            for icmp in pings?.packets() ?? [] where icmp.count >= 8 && icmp[0] == 0 {
                 let place = Int(icmp[6]) << 8 | Int(icmp[7])
                 if icmp[4...5].elementsEqual(id.bytes), place < probes.count {
                     results[place] = .answered
                 }
             }
         }
-        return results.map { $0 ?? .silent }
+        return (results.map { $0 ?? .silent }, replies)
     }
 
     private func send(by socket: ProbeSocket?, id: UInt16, number: UInt16) {
@@ -94,23 +113,15 @@ package enum Probe: Hashable, Sendable {
 package struct ProbeListener: Sendable {
     private let socket: ProbeSocket
 
-    /// Listens for pings.
-    package init() throws(SystemError) { socket = try ProbeSocket(raw: IPPROTO_ICMP, from: nil) }
-
     /// Listens for datagrams of two bytes to a port that another socket has.
     package init(port: UInt16) throws(SystemError) {
         socket = try ProbeSocket(raw: IPPROTO_UDP, from: nil)
         try socket.keepDatagrams(to: port, length: 10)
     }
 
-    /// Who has sent a ping since the last call.
-    package func senders() -> Set<IPv4Address> {
-        Set(socket.packets().filter { $0.payload.first == 8 }.map(\.source))
-    }
-
     /// The contents of the datagrams since the last call.
     package func datagrams() -> Set<[UInt8]> {
-        Set(socket.packets().map { Array($0.payload.dropFirst(8)) })
+        Set(socket.packets().map { Array($0.dropFirst(8)) })
     }
 }
 
@@ -148,11 +159,12 @@ private final class ProbeSocket: Sendable {
 
     convenience init(_ probe: Probe, from source: IPv4Address?) throws(SystemError) {
         switch probe {
-        case .datagram(let endpoint, _): self.init(try Sockets.datagram(connectedTo: endpoint))
+        case .datagram(let endpoint, _) where source == nil:
+            self.init(try Sockets.datagram(connectedTo: endpoint))
         case .connect(let endpoint) where source == nil:
             self.init(try Sockets.stream(connectedTo: endpoint))
-        case .connect(let endpoint):
-            try self.init(SOCK_STREAM, 0, from: source)
+        case .connect(let endpoint), .datagram(let endpoint, _):
+            try self.init(probe == .connect(endpoint) ? SOCK_STREAM : SOCK_DGRAM, 0, from: source)
             let code = unsafe Sockets.withAddress(of: endpoint) { unsafe connect(raw, $0, $1) }
             if code != 0, errno != EINPROGRESS { throw .last("connect") }
         case .echo: preconditionFailure("pings share one socket")
@@ -165,15 +177,18 @@ private final class ProbeSocket: Sendable {
         }
     }
 
+    /// The start of the next packet.
+    func receive() -> [UInt8]? {
+        var buffer = [UInt8](repeating: 0, count: 80)
+        let count = try? Sockets.receive(raw, into: &buffer, bytesMax: buffer.count)
+        return count.map { Array(buffer.prefix($0)) }
+    }
+
     /// The start of each waiting packet of a raw socket, without its IPv4 header.
-    func packets() -> [(source: IPv4Address, payload: [UInt8])] {
-        var (all, buffer) = ([(IPv4Address, [UInt8])](), [UInt8](repeating: 0, count: 80))
-        while all.count < 100_000,
-            let count = try? Sockets.receive(raw, into: &buffer, bytesMax: buffer.count),
-            count >= 20
-        {
-            let source = IPv4Address(buffer[12], buffer[13], buffer[14], buffer[15])
-            all.append((source, Array(buffer[..<count].dropFirst(Int(buffer[0] & 0xf) * 4))))
+    func packets() -> [[UInt8]] {
+        var all: [[UInt8]] = []
+        while all.count < 100_000, let packet = receive(), packet.count >= 20 {
+            all.append(Array(packet.dropFirst(Int(packet[0] & 0xf) * 4)))
         }
         return all
     }

@@ -4,8 +4,8 @@ package import Gossip
 ///
 /// Peers store and forward a meta without decoding it, so it contains only what is constant while
 /// the node runs. Layout: `GS1`, capabilities u32, boot u64, zone, name (each with a length byte),
-/// the 16 bytes of the node's id; numbers are little-endian. Bytes after that are reserved for
-/// later versions. Source: docs/internals/decisions.md, 0009.
+/// the 16 bytes of the node's id; numbers are little-endian. Bytes after that are the
+/// `GossipNote` of a swarm. Source: docs/internals/decisions.md, 0009.
 package struct NodeMeta: Hashable, Sendable {
     private static let magic = Array("GS1".utf8)
     package static let idBytes = 16

@@ -5,7 +5,8 @@ extension ClusterState {
     /// The faults that `waggle doctor` finds in the swarm's state; `manager` is the one that asks.
     package func findings(on manager: String) -> [Finding] {
         var all: [Finding] = []
-        for node in allNodes where node.level < .probes && node.description != nil {
+        for node in allNodes
+        where node.level < .probes && node.description != nil && node.status.state == .ready {
             let problem = "it runs an older Waggle, which cannot be examined"
             all.append(
                 Finding(node.hostname, .version, problem, fix: "install the current package")
@@ -19,17 +20,9 @@ extension ClusterState {
         for (reason, services) in waiting.sorted(by: { $0.key < $1.key }) {
             let names = services.sorted().prefix(5).joined(separator: ", ")
             let fix =
-                "docker network create -d overlay --subnet with a larger subnet, and move services there"
+                "create a network with a larger --subnet, and move services there"
             all.append(Finding(manager, .addresses, "tasks of \(names) wait: \(reason)", fix: fix))
         }
         return all
-    }
-
-    /// A TCP port that every node answers.
-    package var anyPublishedPort: Int? {
-        let ports = allServices.flatMap { $0.endpoint?.ports ?? [] }
-        return ports.filter { $0.mode == .ingress && $0.transport == .tcp }.map {
-            Int($0.published)
-        }.min()
     }
 }

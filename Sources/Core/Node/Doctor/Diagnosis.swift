@@ -1,217 +1,209 @@
-import Base
+package import Base
 import Overlay
+import SwarmCore
 
-/// Names the causes behind the examinations of a swarm's nodes.
+/// Names the causes behind the examinations of a swarm's nodes, and what they could not show.
 ///
-/// One cause often makes several probes fail. Each rule below leaves out what an earlier one has
-/// explained, so that a fault gets one line.
+/// It starts from the nodes' own lists of problems. A failed probe counts only between two nodes
+/// without an `obstacle`. One cause often makes several probes fail, so each rule leaves out what an
+/// earlier one has explained.
 package struct Diagnosis: Sendable {
-    package struct Patient: Sendable {
-        package let name: String
-        /// Nil if the node has not answered.
-        package var examination: Examination?
-        /// How far its clock is ahead of the manager's, in seconds.
-        package var clockOffset: Int64 = 0
-
-        package init(name: String) { self.name = name }
-    }
-
-    private typealias Pair = (from: Int, to: Int)
-
     private static let clockOffsetMax: Int64 = 10
 
-    private let nodes: [Patient]
-    /// The place of the manager that has asked.
-    private let own: Int
-    private let ports: (vxlan: Int, published: Int?)
-    package private(set) var findings: [Finding] = []
+    let nodes: [ExaminedNode]
+    /// The place of the node that has asked.
+    let own: Int
+    package internal(set) var findings: [Finding] = []
+    package private(set) var skipped: [SkippedCheck] = []
+    /// Whether a finding rests on lost packets, so that the probes should be repeated.
+    package internal(set) var needsConfirmation = false
 
-    package init(_ nodes: [Patient], own: Int, vxlanPort: Int, publishedPort: Int?) {
+    /// `hasPlainNetwork`: false if all networks are encrypted, so that VXLAN's port may be closed.
+    package init(_ nodes: [ExaminedNode], own: Int, vxlanPort: Int, hasPlainNetwork: Bool) {
         self.nodes = nodes
         self.own = own
-        ports = (vxlanPort, publishedPort)
-        for (place, node) in nodes.enumerated() { checkMachine(place, node) }
-        // A manager without its address cannot tell anything of the others.
-        if hasLostAddress(own) { return }
-        checkSessions()
-        let silent = pairs { $0.gossipPort == .silent }
-        closed(.gossip, 7946, "tcp", silent)
-        closed(.gossip, 7946, "udp", pairs { $0.isHeardByGossip == false }.map { ($0.to, $0.from) })
-        checkPaths()
-        checkForwarding()
-        // A node's own list only says that gossip is silent; the probes have found out why.
-        let listed = Set(nodes.indices.flatMap { machine($0).knownFindings(of: nodes[$0].name) })
-        if findings.contains(where: { !listed.contains($0) && [.node, .gossip].contains($0.check) })
-        {
-            findings.removeAll { $0.check == .gossip && listed.contains($0) }
+        for place in nodes.indices { checkMachine(place) }
+        // The probes below have newer results for the broken paths on the lists.
+        findings.removeAll { $0.check == .vxlan }
+        let listed = findings
+        var shutOut: [Pair] = []
+        for place in nodes.indices where nodes[place].examination == nil {
+            let pairs = closedManagers(of: place)
+            if pairs.isEmpty { checkAbsent(place) }
+            shutOut += pairs
+        }
+        checkNetwork(shutOut, vxlanPort: vxlanPort, hasPlainNetwork: hasPlainNetwork)
+        // A list only says that gossip or the managers are silent; the probes have found out why.
+        let causes = findings.dropFirst(listed.count).map(\.check)
+        findings.removeAll { finding in
+            [.gossip, .managerPort].contains(finding.check) && listed.contains(finding)
+                && (causes.contains(.node) || causes.contains(finding.check))
         }
     }
 
-    private func result(_ from: Int, _ to: Int) -> PeerResult? {
-        nodes[from].examination?.peers[to]
-    }
-    private func machine(_ place: Int) -> MachineState {
-        nodes[place].examination?.machine ?? MachineState()
-    }
-
-    /// Such a node explains every failed probe from it and to it.
-    private func hasLostAddress(_ place: Int) -> Bool {
-        machine(place).known.contains { $0.check == .addresses }
-    }
-
-    /// The probes between nodes that have both answered, with such a result.
-    private func pairs(where isFaulty: (PeerResult) -> Bool) -> [Pair] {
-        nodes.indices.flatMap { from in
-            (nodes[from].examination?.peers ?? [:]).filter { isFaulty($0.value) }.keys.sorted()
-                .filter { nodes.indices.contains($0) && nodes[$0].examination != nil }
-                .filter { !hasLostAddress(from) && !hasLostAddress($0) }
-                .map { (from, $0) }
+    /// For a node that cannot examine others; `why` is nil outside of a swarm.
+    ///
+    /// `closedManagers`: the managers that gossip hears, but whose port is silent.
+    package init(
+        alone node: ExaminedNode,
+        why: String?,
+        closedManagers: [(name: String, endpoint: SocketEndpoint)] = []
+    ) {
+        nodes = [node]
+        own = 0
+        checkMachine(0)
+        if let why { skip(0, .node, "the other nodes and the network between them", why: why) }
+        if !closedManagers.isEmpty { findings.removeAll { $0.check == .managerPort } }
+        for (name, endpoint) in closedManagers {
+            findings.append(
+                Finding(
+                    name,
+                    .managerPort,
+                    "port \(endpoint.port)/tcp gets no packets from \(node.name)",
+                    fix: "open it there, and in firewalls between the nodes"
+                )
+            )
         }
     }
 
-    private func names(_ places: some Sequence<Int>) -> String {
+    /// Adds that a manager has no leader; `missing`: the managers that it does not reach, of `count`.
+    package mutating func addLostQuorum(missing: [String], of count: Int) {
+        guard missing.count * 2 >= count else { return }
+        // Managers that are away also explain why gossip is silent.
+        findings.removeAll { [.quorum, .gossip].contains($0.check) }
+        let problem =
+            "the swarm has lost its quorum: \(missing.sorted().joined(separator: ", ")) cannot be reached"
+        let starts = missing.sorted().map { "on \($0): systemctl start waggle; " }.joined()
+        let isShutOut = findings.contains { $0.check == .managerPort }
+        add(
+            own,
+            .quorum,
+            problem,
+            fix: isShutOut
+                ? "open the managers' port"
+                : starts + "if they are gone for good: docker swarm init --force-new-cluster"
+        )
+    }
+
+    /// Adds the findings of a first examination that this one, with repeated probes, does not have.
+    package mutating func addUnconfirmed(of first: Diagnosis) {
+        for finding in first.findings
+        where !findings.contains(where: { ($0.node, $0.check) == (finding.node, finding.check) }) {
+            skipped.append(
+                SkippedCheck(
+                    finding.node,
+                    finding.check,
+                    "whether \(finding.problem)",
+                    why: "a second probe has not confirmed it"
+                )
+            )
+        }
+    }
+
+    func result(_ from: Int, _ to: Int) -> PeerResult? { nodes[from].examination?.peers[to] }
+
+    func names(_ places: some Sequence<Int>) -> String {
         let list: [String] = Set(places).sorted().map { nodes[$0].name }
         return list.prefix(5).joined(separator: ", ")
             + (list.count > 5 ? " and \(list.count - 5) more" : "")
     }
 
-    private mutating func add(_ place: Int, _ check: Finding.Check, _ problem: String, fix: String)
-    {
+    mutating func add(_ place: Int, _ check: Finding.Check, _ problem: String, fix: String) {
         findings.append(Finding(nodes[place].name, check, problem, fix: fix))
     }
 
-    private mutating func checkMachine(_ place: Int, _ node: Patient) {
+    mutating func skip(_ place: Int, _ check: Finding.Check, _ what: String, why: String) {
+        skipped.append(SkippedCheck(nodes[place].name, check, what, why: why))
+    }
+
+    private mutating func checkMachine(_ place: Int) {
+        let node = nodes[place]
         guard let machine = node.examination?.machine else { return }
         findings += machine.findings(of: node.name)
+        skipped += machine.skipped(
+            of: node.name,
+            isForwardingProbed: !forwarded(from: place).isEmpty
+        )
+        if nodes.count > 1, let why = node.obstacle {
+            skip(place, .node, "its ports and paths", why: why)
+        }
         let version = nodes[own].examination?.machine.version ?? machine.version
         if machine.version != version {
             let problem =
                 "it runs Waggle \(machine.version), and \(nodes[own].name) runs \(version)"
             add(place, .version, problem, fix: "install the same package on all nodes")
         }
-        if abs(node.clockOffset) > Self.clockOffsetMax {
+        if node.clockOffset.magnitude > Self.clockOffsetMax {
             let side = node.clockOffset > 0 ? "ahead of" : "behind"
             let problem =
-                "its clock is \(abs(node.clockOffset)) s \(side) that of \(nodes[own].name)"
-            add(place, .clock, problem, fix: "timedatectl set-ntp true")
+                "its clock is \(node.clockOffset.magnitude) s \(side) that of \(nodes[own].name)"
+            add(place, .clock, problem, fix: "synchronise the clocks with NTP")
         }
     }
 
-    /// A node that has not answered is down, unless its gossip port is open.
-    private mutating func checkSessions() {
-        var shutOut = pairs { $0.managerPort == .silent }
-        for place in nodes.indices where nodes[place].examination == nil {
-            switch result(own, place) {
-            case let seen? where seen.vxlan?.fault == .tooLarge:
-                tooLarge(place, [own], seen.vxlan?.mtu)
-            case let seen? where seen.gossipPort == .open: shutOut.append((place, own))
-            case let seen:
-                let problem =
-                    seen?.gossipPort == .refused ? "Waggle does not run" : "it does not answer"
-                let removal = "if it is gone for good: docker node rm --force \(nodes[place].name)"
-                add(place, .node, problem, fix: "systemctl start waggle; \(removal)")
-            }
-        }
-        closed(.managerPort, 2377, "tcp", shutOut)
+    // MARK: Nodes that have not answered
+
+    /// The node that has taken this one's place at its address.
+    private func successor(of place: Int) -> ExaminedNode? {
+        nodes.first { $0.examination != nil && $0.address == nodes[place].address }
     }
 
-    /// One finding for each node that does not get packets.
-    private mutating func closed(
-        _ check: Finding.Check,
-        _ port: Int,
-        _ transport: String,
-        _ all: [Pair]
-    ) {
-        for place in Set(all.map(\.to)).sorted() {
-            let senders = names(all.filter { $0.to == place }.map(\.from))
+    /// The node's own probes, of which it has told by gossip.
+    private func closedManagers(of place: Int) -> [Pair] {
+        guard successor(of: place) == nil, let closed = nodes[place].gossip?.closedManagers else {
+            return []
+        }
+        return nodes.indices.filter {
+            isListening($0) && nodes[$0].managerEndpoint.map(closed.contains) == true
+        }
+        .map { Pair(from: place, to: $0) }
+    }
+
+    private mutating func checkAbsent(_ place: Int) {
+        let (node, seen) = (nodes[place], nodes[own].obstacle == nil ? result(own, place) : nil)
+        let removal = "if it is gone for good, on \(nodes[own].name): \(node.removal)"
+        if node.isDown, let new = successor(of: place) {
+            let problem = "node \(node.id) is down, and node \(new.id) has its address now"
+            return add(place, .node, problem, fix: "on \(nodes[own].name): \(node.removal)")
+        }
+        switch seen?.gossipPort {
+        case .silent:
             add(
                 place,
-                check,
-                "port \(port)/\(transport) gets no packets from \(senders)",
-                fix: machine(place).opening(port, transport)
-                    + ", and open it in firewalls between the nodes"
+                .node,
+                "it does not answer at \(node.address)",
+                fix: "check its power and its network; \(removal)"
             )
-        }
-    }
-
-    private mutating func checkPaths() {
-        let lost = pairs { $0.vxlan?.fault == .unreachable && $0.isHeardByVXLAN == false }
-        closed(.vxlan, ports.vxlan, "udp", lost.map { ($0.to, $0.from) })
-        // A handshake needs both directions, so the closed one is not known.
-        for (place, others) in grouped(pairs { $0.wireGuard?.fault == .unreachable }) {
-            let port = ports.vxlan - 1
-            let problem = "WireGuard on port \(port)/udp does not reach \(names(others))"
+        case .refused where node.gossip == nil:
             add(
                 place,
-                .wireguard,
-                problem,
-                fix: "on these nodes: " + machine(place).opening(port, "udp")
+                .node,
+                "Waggle does not run, is locked, or has left the swarm",
+                fix: "systemctl start waggle; \(removal)"
             )
-        }
-        func faults(_ result: PeerResult) -> [PathFault?] {
-            [result.vxlan?.fault, result.wireGuard?.fault]
-        }
-        for (place, others) in grouped(pairs { faults($0).contains(.tooLarge) }) {
-            let results = others.flatMap { [result(place, $0), result($0, place)] }
-            // WireGuard pads its packets, so its measurement is a few bytes too low.
-            let plain = results.compactMap { $0?.vxlan?.mtu }.min()
-            tooLarge(place, others, plain ?? results.compactMap { $0?.wireGuard?.mtu }.min())
-        }
-        for (place, others) in grouped(pairs { faults($0).contains(.noTCP) }) {
+        case .open where seen?.vxlan?.fault == .tooLarge:
+            addTooLarge(place, [own], seen?.vxlan?.mtu)
+        case .open where node.gossip == nil:
             add(
                 place,
-                .checksums,
-                "TCP inside VXLAN does not reach \(names(others)) while ping does; a network card may break checksums",
-                fix:
-                    "on these nodes: ethtool -K \(machine(place).interface) tx-checksum-ip-generic off"
+                .node,
+                "its machine answers, but Waggle hangs or is not in this swarm",
+                fix: "systemctl restart waggle; \(removal)"
+            )
+        case _ where node.isDown && nodes[own].obstacle == nil:
+            add(
+                place,
+                .node,
+                "it is not connected to the leader",
+                fix: "run waggle doctor there; \(removal)"
+            )
+        default:
+            skip(
+                place,
+                .node,
+                "anything",
+                why: "it has not answered in time; try again, or run waggle doctor there"
             )
         }
-    }
-
-    private mutating func tooLarge(_ place: Int, _ others: [Int], _ mtu: Int?) {
-        let size = mtu.map { "\($0)" } ?? "MTU"
-        add(
-            place,
-            .mtu,
-            "\(mtu == nil ? "large packets" : "packets above \(size) bytes") do not reach \(names(others))",
-            fix:
-                "on these nodes: ip link set dev \(machine(place).interface) mtu \(size)"
-        )
-    }
-
-    /// Blames the nodes that are in the most of these pairs, each with its partners.
-    private func grouped(_ all: [Pair]) -> [(place: Int, others: [Int])] {
-        var (rest, groups) = (all, [(Int, [Int])]())
-        while !rest.isEmpty {
-            let partners = nodes.indices.map { place in
-                Set(rest.compactMap { $0.from == place ? $0.to : $0.to == place ? $0.from : nil })
-            }
-            guard let place = nodes.indices.max(by: { partners[$0].count < partners[$1].count })
-            else { break }
-            groups.append((place, partners[place].sorted()))
-            rest.removeAll { $0.from == place || $0.to == place }
-        }
-        return groups
-    }
-
-    private mutating func checkForwarding() {
-        for place in nodes.indices where nodes[place].examination != nil {
-            let results = nodes.indices.compactMap { result(place, $0) }
-                .filter { $0.gossipPort == .open && $0.forwardedPort != nil }
-            // Without another node, only the rules can tell.
-            let isDropping =
-                results.isEmpty
-                ? !machine(place).droppingChains.isEmpty
-                : results.allSatisfy { $0.forwardedPort == .silent }
-            if isDropping {
-                findings.append(machine(place).forwardingFinding(of: nodes[place].name))
-            }
-        }
-        let causes: Set<Finding.Check> = [
-            .node, .vxlan, .wireguard, .mtu, .checksums, .forwarding, .managerPort,
-        ]
-        guard let port = ports.published, !findings.contains(where: { causes.contains($0.check) })
-        else { return }
-        closed(.mesh, port, "tcp", pairs { $0.publishedPort == .silent })
     }
 }

@@ -23,6 +23,23 @@ package struct Finding: Hashable, Sendable, Codable {
     }
 }
 
+/// Something that `waggle doctor` could not check.
+package struct SkippedCheck: Hashable, Sendable {
+    package let node: String
+    package let check: Finding.Check
+    package let what: String
+    package let why: String
+
+    package init(_ node: String, _ check: Finding.Check, _ what: String, why: String) {
+        self.node = node
+        self.check = check
+        self.what = what
+        self.why = why
+    }
+}
+
+// Nodes exchange the types below as JSON. A new field has to be optional, for older nodes.
+
 /// Another node that a node has to probe.
 package struct ExaminedPeer: Hashable, Sendable, Codable {
     /// Its place among all nodes of the examination.
@@ -35,6 +52,8 @@ package struct ExaminedPeer: Hashable, Sendable, Codable {
     package var managerAddress: String?
     /// Whether it has an encrypted network.
     package var encrypts = false
+    /// A TCP port of the routing mesh that has to answer at its address.
+    package var publishedPort: UInt16?
 
     package init(number: Int, address: String) {
         self.number = number
@@ -52,6 +71,8 @@ package struct PeerResult: Hashable, Sendable, Codable {
         package var fault: PathFault?
         /// The largest MTU between the nodes that works, if large packets are dropped.
         package var mtu: Int?
+        /// Whether the node's own probes have failed for several seconds too.
+        package var isLasting: Bool?
 
         package init(fault: PathFault?, mtu: Int? = nil) {
             self.fault = fault
@@ -68,10 +89,28 @@ package struct PeerResult: Hashable, Sendable, Codable {
     package var wireGuard: Path?
     /// Whether its datagrams have arrived at this node's gossip port.
     package var isHeardByGossip: Bool?
-    /// Whether its pings have arrived through VXLAN.
-    package var isHeardByVXLAN: Bool?
+    /// The same at the ports of VXLAN and WireGuard.
+    package var isHeardOnDataPort: Bool?
+    package var isHeardOnWireGuardPort: Bool?
 
     package init() {}
+
+    /// Keeps only the failures that a second probe has had too.
+    mutating func confirm(by other: PeerResult) {
+        for key in [\Self.gossipPort, \.managerPort, \.forwardedPort, \.publishedPort]
+        where self[keyPath: key] != .open {
+            self[keyPath: key] = self[keyPath: key] == nil ? nil : other[keyPath: key]
+        }
+        for key in [\Self.isHeardByGossip, \.isHeardOnDataPort, \.isHeardOnWireGuardPort]
+        where self[keyPath: key] == false {
+            self[keyPath: key] = other[keyPath: key]
+        }
+        for key in [\Self.vxlan, \.wireGuard] {
+            guard let fault = self[keyPath: key]?.fault else { continue }
+            let second = other[keyPath: key]
+            self[keyPath: key] = (second?.fault ?? fault) == fault ? second : nil
+        }
+    }
 }
 
 /// What one node has found out about itself and others.
@@ -79,6 +118,20 @@ package struct Examination: Hashable, Sendable, Codable {
     package var machine = MachineState()
     /// By the numbers of the other nodes.
     package var peers: [Int: PeerResult] = [:]
+    /// Nil from an older node.
+    package var standing: ProbeStanding?
+
+    package init() {}
+}
+
+/// Whether the probes from and to a node say anything about the network.
+package struct ProbeStanding: Hashable, Sendable, Codable {
+    /// Why they do not.
+    package var obstacle: String?
+    /// Whether its manager listens at the address that others probe.
+    package var isManagerListening = false
+    /// The published port that others have probed, if it has answered the node itself.
+    package var publishedPort: UInt16?
 
     package init() {}
 }

@@ -1,3 +1,5 @@
+import Base
+
 /// What a node reads of its machine for `waggle doctor`.
 package struct MachineState: Hashable, Sendable, Codable {
     package enum Firewall: String, Hashable, Sendable, Codable {
@@ -10,6 +12,8 @@ package struct MachineState: Hashable, Sendable, Codable {
         package let name: String
         package let used: UInt64
         package let limit: UInt64
+        /// Of a disk that counts them.
+        package var freeInodes: UInt64?
 
         package init(_ name: String, used: UInt64, limit: UInt64) {
             self.name = name
@@ -28,12 +32,17 @@ package struct MachineState: Hashable, Sendable, Codable {
     package var nftables: String?
     package var hasIPRoute = true
     package var engineProblem: String?
+    /// What to do about it; nil if the problem says that itself.
+    package var engineFix: String?
     package var firewall = Firewall.nftables
-    /// Other programs' chains that drop forwarded packets, each as `FAMILY TABLE CHAIN`.
-    package var droppingChains: [String] = []
+    package var chains: [FirewallChain]?
+    /// Unused; older managers need the key.
+    private var droppingChains: [String] = []
     /// The interface with the data path address.
     package var interface = "INTERFACE"
-    package var silentUpstreams: [String] = []
+    /// From an older node, in place of `upstreams`.
+    private var silentUpstreams: [String] = []
+    package var upstreams: [UpstreamCheck]?
     package var disks: [Usage] = []
     package var tables: [Usage] = []
     /// What the daemon has noticed by itself.
@@ -51,7 +60,10 @@ package struct MachineState: Hashable, Sendable, Codable {
         func add(_ check: Finding.Check, _ problem: String, fix: String) {
             all.append(Finding(node, check, problem, fix: fix))
         }
-        if let engineProblem { add(.engine, engineProblem, fix: "systemctl restart docker") }
+        if let engineProblem {
+            let listed = NodeProblem(.engine, engineProblem).finding
+            add(.engine, listed.problem, fix: engineFix ?? listed.fix)
+        }
         if Self.isOlder(kernel, than: [5, 16]) {
             add(
                 .kernel,
@@ -60,28 +72,42 @@ package struct MachineState: Hashable, Sendable, Codable {
             )
         }
         if !hasIPRoute {
-            add(.tools, "ip does not run", fix: "apt-get install iproute2")
+            add(.tools, "ip does not run", fix: "install iproute2")
         } else if !hasVXLAN {
-            add(.kernel, "the kernel cannot create VXLAN interfaces", fix: "modprobe vxlan")
+            add(
+                .kernel,
+                "the kernel cannot create VXLAN interfaces",
+                fix: "install the kernel's module vxlan"
+            )
         }
         if nftables.map({ Self.isOlder($0, than: [1, 0]) }) ?? true {
-            add(.tools, "nft does not run, or is older than 1.0", fix: "apt-get install nftables")
-        }
-        if !silentUpstreams.isEmpty {
             add(
-                .upstreams,
-                "the upstream DNS server \(silentUpstreams.joined(separator: ", ")) does not answer",
-                fix:
-                    "correct /etc/resolv.conf, or the upstreams in waggle.json and systemctl reload waggle"
+                .tools,
+                "nft does not run, or is older than 1.0",
+                fix: "install nftables 1.0 or newer"
             )
         }
-        for disk in disks where disk.percent >= 90 && disk.limit - disk.used < 2 << 30 {
-            let free = "\((disk.limit - disk.used) >> 20) MiB are free"
-            add(
-                .disk,
-                "the disk of \(disk.name) is \(disk.percent) % full, \(free)",
-                fix: "docker system prune"
-            )
+        for server in silentUpstreams.compactMap({ SocketEndpoint($0) }) {
+            var check = UpstreamCheck(server, domain: nil)
+            check.result = .silent
+            if let finding = check.finding(of: node) { all.append(finding) }
+        }
+        all += (upstreams ?? []).compactMap { $0.finding(of: node) }
+        for disk in disks {
+            if let inodes = disk.freeInodes, inodes < 100 {
+                add(
+                    .disk,
+                    "the disk of \(disk.name) has \(inodes) free inodes",
+                    fix: "remove files there"
+                )
+            } else if disk.percent >= 90, disk.limit - disk.used < 2 << 30 {
+                let free = "\((disk.limit - disk.used) >> 20) MiB are free"
+                add(
+                    .disk,
+                    "the disk of \(disk.name) is \(disk.percent) % full, \(free)",
+                    fix: "free space there"
+                )
+            }
         }
         for table in tables where table.percent >= 90 {
             add(
@@ -93,29 +119,60 @@ package struct MachineState: Hashable, Sendable, Codable {
         return all
     }
 
-    /// The finding for a firewall that drops the packets of containers.
-    package func forwardingFinding(of node: String) -> Finding {
-        let rules = droppingChains.flatMap { chain in
-            ["iifname", "oifname"].map { "nft insert rule \(chain) \($0) waggle_gwbridge accept" }
-        }
-        return Finding(
-            node,
-            .forwarding,
-            "the firewall drops the forwarded packets of containers",
-            fix: rules.isEmpty
-                ? "remove the rule that drops them; see iptables -S FORWARD and nft list ruleset"
-                : rules.joined(separator: " && ")
+    /// What the node could not check by itself; `isForwardingProbed`: with the help of another node.
+    func skipped(of node: String, isForwardingProbed: Bool) -> [SkippedCheck] {
+        let all = (upstreams ?? []).compactMap { $0.skipped(of: node) }
+        guard !isForwardingProbed, chains(at: [.forward]).contains(where: \.dropsByDefault),
+            let forwarding
+        else { return all }
+        let why = "that needs a second node; if containers reach nothing outside: \(forwarding)"
+        return all + [
+            SkippedCheck(
+                node,
+                .forwarding,
+                "whether its firewall forwards the packets of containers",
+                why: why
+            )
+        ]
+    }
+
+    private func chains(at hooks: [FirewallChain.Hook]) -> [FirewallChain] {
+        (chains ?? []).filter { hooks.contains($0.hook) }
+    }
+
+    /// The command that lets the packets of containers pass; nil if no chain is known that drops them.
+    var forwarding: String? {
+        Self.line(
+            chains(at: [.forward]).flatMap { chain in
+                ["iifname", "oifname"].map { "\(chain.insertion) \($0) waggle_gwbridge accept" }
+            }
         )
     }
 
-    /// The command that opens a port.
-    func opening(_ port: Int, _ transport: String) -> String {
-        switch firewall {
-        case .ufw: "ufw allow \(port)/\(transport)"
-        case .firewalld:
-            "firewall-cmd --permanent --add-port=\(port)/\(transport) && firewall-cmd --reload"
-        case .nftables: "nft insert rule inet filter input \(transport) dport \(port) accept"
-        }
+    /// The command that opens a port; nil if nothing on the machine can drop its packets.
+    func opening(_ port: Int, _ transport: String) -> String? {
+        let managed: [String] =
+            switch firewall {
+            case .ufw: ["ufw allow \(port)/\(transport)"]
+            case .firewalld:
+                [
+                    "firewall-cmd --permanent --add-port=\(port)/\(transport)",
+                    "firewall-cmd --reload",
+                ]
+            case .nftables: []
+            }
+        return Self.line(
+            managed + chains(at: [.prerouting, .input]).map { $0.accepting(port, transport) }
+        )
+    }
+
+    /// The same for packets that the machine sends to that port.
+    func sending(_ port: Int, _ transport: String) -> String? {
+        Self.line(chains(at: [.output]).map { $0.accepting(port, transport) })
+    }
+
+    private static func line(_ commands: [String]) -> String? {
+        commands.isEmpty ? nil : commands.joined(separator: " && ")
     }
 
     /// Compares the first numbers in a text; one without numbers is not older.

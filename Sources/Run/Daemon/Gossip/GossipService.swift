@@ -27,6 +27,8 @@ final class GossipService: Sendable {
     let isOfSwarm: Bool
     /// For the engine that reads the tables; nil without tables.
     let run: TableSync.Run?
+    /// What this node announces about itself.
+    let meta: Mutex<[UInt8]>
     /// The members of the previous run, which may be gone.
     private let earlierMembers: [SeedAddress]
     private let overdue = Overdue()
@@ -84,6 +86,7 @@ final class GossipService: Sendable {
         let files = GossipFiles(directory: stateDirectory)
         keys = KeyringStore(plan.settings.keys, files: files, node: node)
         own = plan.settings.name
+        meta = Mutex(plan.settings.meta)
         isOfSwarm = plan.isOfSwarm
         run = plan.run
         earlierMembers = plan.earlierMembers

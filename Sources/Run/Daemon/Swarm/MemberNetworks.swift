@@ -81,6 +81,11 @@ final class MemberNetworks: NodeNetworks {
         await withDiscardingTaskGroup { [self] group in
             for await state in tasks.readiness.values() where state.isReady { break }
             group.addTask { await self.paths.run() }
+            group.addTask { [node, around] in
+                await ManagerProbes.run(node.orders, node.calls) {
+                    around.gossip.service?.announce($0)
+                }
+            }
             group.addTask { for await _ in self.around.overlay.values() { post(.reloaded) } }
             group.addTask {
                 for await peers in self.around.gossip.peers() {

@@ -49,6 +49,7 @@ package struct RunningNode: Sendable {
     /// Nil for a node that only removes its containers.
     let member: Member?
     let orders: Watched<NodeOrders>
+    let calls: CallHandlers
     /// Passes an input to the engine, unless the node has stopped.
     let post: @Sendable (ActiveNode.Input) -> Void
 }

@@ -249,7 +249,12 @@ struct NodeLoop: ~Copyable {
                 orders = read.orders
                 stored = consume read
             }
-            let running = RunningNode(id: id, member: member, orders: Watched(orders)) {
+            let running = RunningNode(
+                id: id,
+                member: member,
+                orders: Watched(orders),
+                calls: steps.calls
+            ) {
                 [inbox = steps.inbox] in inbox.post(.node($0, number))
             }
             node = Running(

@@ -1,8 +1,10 @@
+import Base
 import DataPlane
 import Names
 import Node
 import NodeStore
 import Routes
+import Waiting
 
 extension SwarmHost: ServingHost {
     var environment: RouteEnvironment {
@@ -19,6 +21,7 @@ extension SwarmHost: ServingHost {
         var parts = RunningParts()
         (parts.standalone, parts.networkEvents) = (networks?.standalone, networks?.tasks.events)
         parts.paths = networks?.paths
+        parts.hasNetworks = networks?.tasks.readiness.value.isReady == true
         return parts
     }
 
@@ -33,9 +36,16 @@ extension SwarmHost: ServingHost {
             NodeProblem(.subnets, networks.named($0))
         }
             + rules.map { NodeProblem(.firewall, $0) }
+            + networks.plane.takenPorts.prefix(20).map { NodeProblem(.mesh, "\($0)") }
             + networks.paths.problems.map { NodeProblem(.vxlan, $0) }
             + networks.tasks.gates.problems.map { NodeProblem(.node, $0) }
     }
+
+    func readMachine(directories: [String], address: IPAddress?) -> MachineState {
+        MachineReader.read(directories: directories, address: address)
+    }
+
+    func gossipMembers() async -> [IPAddress: GossipNote]? { await around.gossip.service?.notes() }
 
     func upstreams() async -> UpstreamRoutes {
         (try? await around.loop.perform { $0.publication.routes }) ?? UpstreamRoutes(defaults: [])

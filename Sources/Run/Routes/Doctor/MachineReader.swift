@@ -1,11 +1,11 @@
-import Base
+package import Base
 import FoundationEssentials
 import LinuxSystem
-import Node
+package import Node
 
 /// Reads the parts of `MachineState` that come from the kernel and its tools; it blocks.
-enum MachineReader {
-    static func read(directories: [String], address: IPAddress?) -> MachineState {
+package enum MachineReader {
+    package static func read(directories: [String], address: IPAddress?) -> MachineState {
         var machine = MachineState()
         machine.kernel = text("/proc/sys/kernel/osrelease").filter { !$0.isNewline }
         machine.nftables = output("nft --version")
@@ -14,22 +14,32 @@ enum MachineReader {
         machine.hasVXLAN =
             !Host.isRoot
             || output("unshare --net ip link add probe type vxlan id 1 dstport 4789") != nil
+            // If that fails too, the cause is not the kernel's VXLAN.
+            || output("unshare --net ip link set lo up") == nil
         let own = (try? NetworkInterfaces.addresses())?.first { $0.address == address }
-        machine.interface = own?.interface ?? machine.interface
+        if let name = own?.interface, FirewallChain.isPlain(name[...]) { machine.interface = name }
         let rules = output("nft --terse list ruleset") ?? ""
         if rules.contains("table inet firewalld") {
             machine.firewall = .firewalld
         } else if text("/etc/ufw/ufw.conf").contains("\nENABLED=yes") {
             machine.firewall = .ufw
         }
-        machine.droppingChains = droppingChains(in: rules)
+        machine.chains = chains(
+            in: rules,
+            isV6: address?.isV6 == true,
+            hasUFW: machine.firewall == .ufw
+        )
         for directory in directories {
             guard let space = try? DiskSpace(of: directory),
                 !machine.disks.contains(where: { $0.limit == space.total })
             else { continue }
-            machine.disks.append(
-                .init(directory, used: space.total - space.free, limit: space.total)
+            var disk = MachineState.Usage(
+                directory,
+                used: space.total - space.free,
+                limit: space.total
             )
+            disk.freeInodes = space.freeInodes
+            machine.disks.append(disk)
         }
         let neighbours = text("/proc/net/stat/arp_cache").split(separator: "\n").dropFirst().first
         machine.tables = [
@@ -45,19 +55,15 @@ enum MachineReader {
         return machine
     }
 
-    /// The forward chains with the policy `drop` in tables that know nothing of the gateway bridge.
-    private static func droppingChains(in rules: String) -> [String] {
-        ("\n" + rules).split(separator: "\ntable ").filter { !$0.contains("waggle") }.flatMap {
-            table -> [String] in
-            let name = table.prefix { $0 != "{" }
-            // Waggle adds its own rules to the table of iptables, when it is in a swarm.
-            guard name.hasPrefix("ip ") || name.hasPrefix("inet "), name != "ip filter " else {
-                return []
+    private static func chains(in rules: String, isV6: Bool, hasUFW: Bool) -> [FirewallChain] {
+        let family = isV6 ? "ip6" : "ip"
+        // Listing the legacy table would create it.
+        let hasLegacy = text("/proc/net/\(family)_tables_names").contains("filter")
+        let programs = ["\(family)tables"] + (hasLegacy ? ["\(family)tables-legacy"] : [])
+        return FirewallChain.all(inRuleset: rules, isV6: isV6)
+            + programs.flatMap {
+                FirewallChain.all(inListing: output("\($0) -S") ?? "", of: $0, hasUFW: hasUFW)
             }
-            return table.split(separator: "\tchain ").dropFirst()
-                .filter { $0.contains("hook forward") && $0.contains("policy drop") }
-                .map { "\(name)\($0.prefix { $0 != " " })" }
-        }
     }
 
     private static func usage(_ limit: String, used: UInt64?) -> MachineState.Usage? {

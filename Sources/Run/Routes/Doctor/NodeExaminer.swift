@@ -1,187 +1,136 @@
 import Base
 import ClusterPort
 import DataPlane
-import FoundationEssentials
 import HTTPAPI
 import LinuxSystem
-import Manager
 import Names
 import Node
-import NodeStore
 import Overlay
 import SwarmCore
 import Waiting
 
 /// This node's part in `waggle doctor`: it reads its machine, and probes other nodes.
 ///
-/// In a manager's call the node first listens and says `Ready`. The manager's `Order` then reaches
-/// all nodes at once, so each can also tell whose probes have arrived.
+/// The node first listens and says `Ready`. The manager's `Order` then reaches all nodes at once, so
+/// each can also tell whose probes have arrived.
 struct NodeExaminer: Sendable {
     struct Ready: Codable {
         let unixSeconds: Int64
         let encrypts: Bool
+        let publishedPort: UInt16?
     }
 
     struct Order: Codable {
         /// This node's place among all.
         let number: Int
         let peers: [ExaminedPeer]
-        let publishedPort: Int?
+        /// Where the others probe this node; nil from an older manager.
+        let own: ExaminedPeer?
     }
 
-    /// TCP repeats a lost packet after a second.
-    private static let probeMilliseconds: UInt64 = 1_300
-    private static let measureMilliseconds: UInt64 = 400
-    /// A query for the name servers of the root.
-    private static let query: [UInt8] = [0x57, 0x44, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0, 2, 0, 1]
+    /// A node that listens, and waits for its order.
+    struct Session: Sendable {
+        let ready: Ready
+        let examine: @Sendable (Order) async -> Examination?
+    }
 
     let swarm: any LocalNode
     let host: any ExaminedHost
-    private var networks: PathMonitor? { swarm.running.paths }
 
     // MARK: The machine
 
     func machine() async -> MachineState {
-        async let upstreams = silentUpstreams()
-        let (engine, root) = await swarm.engine.examine()
-        let directories = [swarm.environment.stateDirectory] + [root].compactMap { $0 }
-        var machine = await onThread { [address = swarm.running.member?.tunnel] in
-            MachineReader.read(directories: directories, address: address)
+        async let upstreams = checkUpstreams()
+        let engine = await swarm.engine.examine()
+        let directories = [swarm.environment.stateDirectory] + [engine.directory].compactMap { $0 }
+        var machine = await onThread {
+            host.readMachine(directories: directories, address: swarm.running.member?.tunnel)
         }
-        (machine.version, machine.engineProblem) = (WaggleVersion.text, engine)
-        machine.silentUpstreams = await upstreams
-        // The doctor has better evidence of these, and names a missing tool instead of its effects.
+        machine.version = WaggleVersion.text
+        (machine.engineProblem, machine.engineFix) = (engine.problem, engine.fix)
+        machine.upstreams = await upstreams
+        // The doctor names a stopped engine or a missing tool instead of its effects.
         let hasTools = machine.hasIPRoute && machine.nftables != nil
-        let probed: [Finding.Check] =
-            [.quorum, .vxlan] + (engine == nil ? [] : [.engine])
-            + (hasTools ? [] : [.subnets, .firewall])
+        let explained: [Finding.Check] =
+            (engine.problem == nil ? [] : [.engine]) + (hasTools ? [] : [.subnets, .firewall])
         let problems = await swarm.problems(of: swarm.node(), isThorough: true)
-        machine.known = problems.filter { !probed.contains($0.check) }.map(\.finding)
+        machine.known = problems.filter { !explained.contains($0.check) }.map(\.finding)
         return machine
     }
 
-    private func silentUpstreams() async -> [String] {
+    private func checkUpstreams() async -> [UpstreamCheck] {
+        let routes = await host.upstreams()
         let servers =
-            await host.upstreams().defaults.filter { $0.scope == nil && !$0.isStreamOnly }.map(
-                \.address
-            )
-        let results = await onThread {
-            try? Probe.run(
-                servers.map { .datagram($0, Self.query) },
-                milliseconds: Self.probeMilliseconds
-            )
+            routes.defaults.map { ($0, DomainName?.none) }
+            + routes.domains.flatMap { domain in domain.upstreams.map { ($0, domain.name) } }
+        var checks = servers.map { UpstreamCheck($0.address, domain: $1) }
+        var probes: [(check: Int, probe: Probe)] = []
+        for (place, (server, _)) in servers.enumerated()
+        where server.scope == nil && !server.fromSandbox && !server.isStreamOnly {
+            probes += checks[place].queries.map { (place, .datagram(server.address, $0)) }
         }
-        return zip(servers, results ?? []).filter { $0.1 != .answered }.map { "\($0.0)" }
+        let all = probes.map(\.probe)
+        guard
+            let replies = await onThread({
+                try? Probe.exchange(all, milliseconds: PeerProbes.milliseconds).replies
+            })
+        else { return checks }
+        for (place, own) in Dictionary(grouping: probes.indices, by: { probes[$0].check }) {
+            checks[place].take(own.compactMap { replies[$0] })
+        }
+        return checks
     }
 
     // MARK: Other nodes
 
     /// Answers a manager's call.
     func serve(_ call: IncomingCall) async throws {
-        async let machine = machine()
-        let (pings, datagrams) = (
-            await networks?.plane.listenForPings(), try? ProbeListener(port: SwarmGossip.port)
-        )
-        let encrypts = networks?.plane.tables.usedNetworks.contains(where: \.isEncrypted) == true
-        try await call.send(Ready(unixSeconds: Clock.unixSeconds(), encrypts: encrypts).callBytes)
+        let session = begin()
+        try await call.send(session.ready.callBytes)
         let order = try Order(callBytes: try await call.receive())
-        var examination = Examination()
-        examination.peers = await probe(order)
-        let (senders, contents) = (pings?.senders(), datagrams?.datagrams())
-        for peer in order.peers {
-            examination.peers[peer.number]?.isHeardByVXLAN = IPv4Address(peer.meshAddress).flatMap {
-                senders?.contains($0)
-            }
-            if IPv4Address(peer.address) != nil {
-                examination.peers[peer.number]?.isHeardByGossip = contents?.contains(
-                    Self.mark(peer.number)
-                )
-            }
-        }
-        examination.machine = await machine
-        try await call.send(examination.callBytes)
+        try await call.send(await session.examine(order).callBytes)
     }
 
-    private static func mark(_ number: Int) -> [UInt8] {
-        [UInt8(truncatingIfNeeded: number >> 8), UInt8(truncatingIfNeeded: number)]
+    /// Begins to listen for the probes of others.
+    func begin() -> Session {
+        let running = swarm.running
+        let probes = PeerProbes(running.paths)
+        let taken = running.paths?.plane.takenPorts.map(\.subject) ?? []
+        let open = running.member?.host.map { probes.tables.openPorts(at: $0) } ?? []
+        let ready = Ready(
+            unixSeconds: Clock.unixSeconds(),
+            encrypts: probes.tables.usedNetworks.contains(where: \.isEncrypted),
+            publishedPort: open.first { !taken.contains(.port($0)) }?.number
+        )
+        return Session(ready: ready) { order in
+            async let machine = machine()
+            var (examination, standing) = (Examination(), ProbeStanding())
+            standing.obstacle = await obstacle(at: order.own, running)
+            examination.peers = await probes.run(order)
+            let own = examination.peers.removeValue(forKey: order.number)
+            if own?.publishedPort == .open { standing.publishedPort = ready.publishedPort }
+            let now = swarm.running
+            if standing.obstacle == nil { standing.obstacle = await obstacle(at: order.own, now) }
+            if let port = now.manager?.port, port === running.manager?.port,
+                let wanted = order.own?.managerAddress.flatMap({ SocketEndpoint($0) })
+            {
+                standing.isManagerListening =
+                    port.endpoint == wanted
+                    || port.endpoint.address.isUnspecified && port.endpoint.port == wanted.port
+            }
+            (examination.machine, examination.standing) = (await machine, standing)
+            return examination
+        }
     }
 
-    func probe(_ order: Order) async -> [Int: PeerResult] {
-        guard let plane = networks?.plane else { return [:] }
-        typealias Port = (
-            peer: Int, key: WritableKeyPath<PeerResult, PeerResult.Port?>, endpoint: SocketEndpoint
-        )
-        var (direct, forwarded, marks): ([Port], [Port], [Probe]) = ([], [], [])
-        var paths: [(peer: Int, probe: PathProbe)] = []
-        let tables = plane.tables
-        for peer in order.peers {
-            guard let address = IPAddress(peer.address) else { continue }
-            let gossip = SocketEndpoint(address: address, port: SwarmGossip.port)
-            direct.append((peer.number, \.gossipPort, gossip))
-            marks.append(.datagram(gossip, Self.mark(order.number)))
-            if let manager = peer.managerAddress.flatMap({ SocketEndpoint($0) }) {
-                direct.append((peer.number, \.managerPort, manager))
-            }
-            if address.isV6 { continue }
-            forwarded.append((peer.number, \.forwardedPort, gossip))
-            if let port = order.publishedPort {
-                direct.append(
-                    (
-                        peer.number, \.publishedPort,
-                        SocketEndpoint(address: address, port: UInt16(clamping: port))
-                    )
-                )
-            }
-            guard let node = IPv4Address(peer.dataPathAddress) else { continue }
-            for isEncrypted in peer.encrypts ? [false, true] : [false] {
-                let path = OverlayPath(node: node, isEncrypted: isEncrypted)
-                if let probe = tables.probe(of: path, meshAddress: IPv4Address(peer.meshAddress)) {
-                    paths.append((peer.number, probe))
-                }
-            }
-        }
-        let (own, routed) = (
-            direct.map { Probe.connect($0.endpoint) } + marks,
-            forwarded.map { Probe.connect($0.endpoint) }
-        )
-        async let ownResults = plane.probe(own, in: .node, milliseconds: Self.probeMilliseconds)
-        // The mesh is on the gateway bridge like a container.
-        async let routedResults = plane.probe(
-            routed,
-            in: .network(.mesh),
-            milliseconds: Self.probeMilliseconds
-        )
-        let faults = await plane.test(paths.map(\.probe), milliseconds: Self.probeMilliseconds)
-        let narrow = paths.map(\.probe).filter { faults[$0.path] == .tooLarge }
-        let sizes = await plane.measure(narrow, milliseconds: Self.measureMilliseconds)
-        var results: [Int: PeerResult] = [:]
-        for (port, result) in Array(zip(direct, await ownResults ?? []))
-            + zip(forwarded, await routedResults ?? [])
-        {
-            results[port.peer, default: PeerResult()][keyPath: port.key] =
-                result == .answered ? .open : result == .refused ? .refused : .silent
-        }
-        for (peer, probe) in paths {
-            let found = faults[probe.path].map {
-                PeerResult.Path(fault: $0, mtu: sizes[probe.path])
-            }
-            if probe.path.isEncrypted {
-                results[peer]?.wireGuard = found
-            } else {
-                results[peer]?.vxlan = found
-            }
-        }
-        return results
-    }
-}
-
-extension Encodable {
-    /// As JSON.
-    var callBytes: [UInt8] { (try? JSONEncoder().encode(self)).map { Array($0) } ?? [] }
-}
-
-extension Decodable {
-    init(callBytes bytes: [UInt8]) throws {
-        self = try JSONDecoder().decode(Self.self, from: Data(bytes))
+    private func obstacle(at place: ExaminedPeer?, _ running: RunningParts) async -> String? {
+        guard let member = running.member, running.hasNetworks || running.agent == nil,
+            await host.gossipMembers() != nil
+        else { return "it is still starting" }
+        guard let place else { return nil }
+        let isThere =
+            IPAddress(place.address) == member.host
+            && (IPAddress(place.dataPathAddress) ?? member.tunnel) == member.tunnel
+        return isThere ? nil : "the swarm knows it by another address"
     }
 }

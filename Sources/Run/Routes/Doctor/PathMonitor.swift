@@ -22,6 +22,8 @@ package final class PathMonitor: Sendable {
 
     package var broken: [OverlayPath: PathFault] { known.withLock { $0 } }
 
+    var vxlanPort: UInt16? { orders.value.swarm.map { UInt16(clamping: $0.vxlanPort) } }
+
     /// One sentence for each broken path.
     package var problems: [String] {
         broken.sorted { $0.key < $1.key }.prefix(10).map {
@@ -29,7 +31,7 @@ package final class PathMonitor: Sendable {
         }
     }
 
-    func name(of path: OverlayPath) -> String {
+    private func name(of path: OverlayPath) -> String {
         let node = orders.value.assignment?.peers["\(path.node)"]?.name ?? "\(path.node)"
         return "the \(path.isEncrypted ? "encrypted" : "overlay") path to \(node)"
     }

@@ -1,23 +1,21 @@
 import Base
 import ClusterPort
 import DockerWire
-import HTTPAPI
 package import JSONWire
 import LinuxSystem
 import Node
-import Overlay
 import SwarmCore
+import Waiting
 
 /// Answers `waggle doctor`: for this node, and on a manager for the whole swarm.
 package struct SwarmDoctor: Sendable {
     /// How long a node may take to say that it is ready, and then to report.
     private static let readyTimeout = Duration.milliseconds(2_500)
     private static let reportTimeout = Duration.seconds(8)
-    /// In a large swarm, a node probes the managers and so many neighbours on each side.
+    /// In a large swarm, a node probes the manager that asks and this many neighbours on each side.
     private static let neighbours = 15
 
-    let swarm: any LocalNode
-
+    private let swarm: any LocalNode
     private let examiner: NodeExaminer
 
     package init(swarm: any LocalNode, host: any ExaminedHost) {
@@ -25,157 +23,210 @@ package struct SwarmDoctor: Sendable {
         examiner = NodeExaminer(swarm: swarm, host: host)
     }
 
+    /// The document of `GET swarm/doctor`.
     package func report() async -> JSONValue {
+        // An election must not count as a lost quorum.
+        let state = await swarm.manager?.current(isWriting: true)
         let node = await swarm.node()
-        var (names, findings) = ([node.machine.name], [Finding]())
-        if let manager = swarm.manager, node.membership == .manager {
-            let state = await manager.current(isWriting: false)
-            if let state, node.managers.count(where: \.isReachable) * 2 > node.managers.count {
-                (names, findings) = await examine(state, manager, node)
-            } else {
-                // Managers that are away also explain why gossip is silent.
-                findings = await alone(node).filter { $0.check != .gossip }
-                findings.append(quorum(node, manager.state))
-            }
-        } else {
-            findings = await alone(node)
+        guard let manager = swarm.manager, node.membership == .manager else {
+            let why = node.membership == .inactive ? nil : "only a manager can examine them"
+            return Self.json([node.machine.name], await alone(node, why: why))
+        }
+        guard let state, state.node(manager.node) != nil else {
+            var diagnosis = await alone(node, why: "the swarm has no leader")
+            let missing = await swarm.node().managers.filter { $0.id != node.id && !$0.isReachable }
+            diagnosis.addLostQuorum(missing: missing.map(name), of: node.managers.count)
+            return Self.json([node.machine.name], diagnosis)
+        }
+        let nodes = state.allNodes.sorted { ($0.shownName, $0.id) < ($1.shownName, $1.id) }
+        // An older leader cannot pass the calls on.
+        let canCall = node.managers.allSatisfy {
+            !$0.isLeader || $0.id == node.id || state.node($0.id)?.level ?? .first >= .probes
+        }
+        let diagnosis =
+            canCall
+            ? await examine(nodes, state, manager)
+            : await alone(node, why: "the leader runs an older Waggle")
+        return Self.json(
+            canCall ? nodes.map(\.shownName) : [node.machine.name],
+            diagnosis,
+            state.findings(on: node.machine.name)
+        )
+    }
+
+    private static func json(
+        _ names: [String],
+        _ diagnosis: Diagnosis,
+        _ more: [Finding] = []
+    ) -> JSONValue {
+        let findings = (diagnosis.findings + more).map { finding -> JSONValue in
+            [
+                "node": .string(finding.node), "check": .string(finding.check.rawValue),
+                "problem": .string(finding.problem), "fix": .string(finding.fix),
+            ]
+        }
+        let skipped = diagnosis.skipped.map { check -> JSONValue in
+            [
+                "node": .string(check.node), "check": .string(check.check.rawValue),
+                "what": .string(check.what), "why": .string(check.why),
+            ]
         }
         return [
-            "nodes": .strings(names),
-            "findings": .array(
-                findings.map { finding -> JSONValue in
-                    [
-                        "node": .string(finding.node), "check": .string(finding.check.rawValue),
-                        "problem": .string(finding.problem), "fix": .string(finding.fix),
-                    ]
-                }
-            ),
+            "nodes": .strings(names), "findings": .array(findings), "unchecked": .array(skipped),
         ]
     }
 
     // MARK: This node
 
-    private func alone(_ node: DockerNode) async -> [Finding] {
-        let (name, machine) = (node.machine.name, await examiner.machine())
-        var findings = machine.findings(of: name)
-        if !machine.droppingChains.isEmpty { findings.append(machine.forwardingFinding(of: name)) }
-        guard node.membership == .worker, let paths = swarm.running.paths else { return findings }
-        return findings
-            + paths.broken.sorted { $0.key < $1.key }.map { path, fault in
-                Finding(
-                    name,
-                    path.isEncrypted ? .wireguard : .vxlan,
-                    "\(paths.name(of: path)) is broken: \(fault.rawValue)",
-                    fix: "waggle doctor on a manager"
-                )
-            }
+    private func name(_ manager: DockerNode.Manager) -> String {
+        let address = SocketEndpoint(manager.address).map { "\($0.address)" } ?? manager.address
+        return swarm.manager?.state.node(manager.id)?.hostname ?? swarm.containers.assignment.peers[
+            address
+        ]?.name ?? address
     }
 
-    private func quorum(_ node: DockerNode, _ state: ClusterState) -> Finding {
-        let missing = node.managers.filter { $0.id != node.id && !$0.isReachable }
-            .map { state.node($0.id)?.hostname ?? $0.address }
-        return Finding(
-            node.machine.name,
-            .quorum,
-            "the swarm has lost its quorum"
-                + (missing.isEmpty
-                    ? "" : ": \(missing.sorted().joined(separator: ", ")) cannot be reached"),
-            fix:
-                "systemctl start waggle on the other managers; if they are gone for good: docker swarm init --force-new-cluster"
+    private func alone(_ node: DockerNode, why: String?) async -> Diagnosis {
+        async let machine = examiner.machine()
+        var closed = node.managers.filter { $0.id != node.id }.compactMap {
+            SocketEndpoint($0.address)
+        }
+        // A manager that is starting refuses connections, so only silence counts, and only twice.
+        for _ in 0..<2 {
+            closed = await ManagerProbes.closed(among: closed).filter(\.isSilent).map(\.endpoint)
+        }
+        let alive = await examiner.host.gossipMembers() ?? [:]
+        var (own, examination) = (
+            ExaminedNode(id: node.id ?? .none, name: node.machine.name, address: node.address),
+            Examination()
         )
+        examination.machine = await machine
+        own.examination = examination
+        let managers = node.managers.compactMap { manager in
+            closed.first { $0 == SocketEndpoint(manager.address) && alive[$0.address] != nil }.map {
+                (name(manager), $0)
+            }
+        }
+        return Diagnosis(alone: own, why: why, closedManagers: managers)
     }
 
     // MARK: The swarm
 
     private func examine(
-        _ state: ClusterState,
-        _ manager: any LocalManager,
-        _ node: DockerNode
-    ) async -> (names: [String], findings: [Finding]) {
-        let known = state.findings(on: node.machine.name)
-        let nodes = state.allNodes.filter { $0.level >= .probes }.sorted {
-            ($0.hostname, $0.id) < ($1.hostname, $1.id)
-        }
-        // An older leader cannot pass the calls on.
-        guard let own = nodes.firstIndex(where: { $0.id == manager.node }),
-            node.managers.allSatisfy({ other in
-                !other.isLeader || nodes.contains { $0.id == other.id }
-            })
-        else { return ([node.machine.name], await alone(node) + known) }
-        var patients = nodes.map { Diagnosis.Patient(name: $0.hostname) }
-        let calls = nodes.map { manager.port.call($0.id, for: .examination) }
-        let began = Clock.unixSeconds()
-        let ready = await Self.next(NodeExaminer.Ready.self, of: calls, within: Self.readyTimeout)
-        let (peers, port) = (Self.peers(nodes, state, ready), state.anyPublishedPort)
-        for (place, answer) in ready.enumerated() {
-            guard let answer else { continue }
-            // The node has read its clock somewhere in between.
-            patients[place].clockOffset =
-                answer.unixSeconds - min(max(answer.unixSeconds, began), Clock.unixSeconds())
-            let others = peers.filter { peer in
-                let distance = abs(peer.number - place)
-                return distance > 0
-                    && (min(distance, peers.count - distance) <= Self.neighbours || place == own
-                        || peer.number == own)
-            }
-            calls[place].send(
-                NodeExaminer.Order(number: place, peers: others, publishedPort: port).callBytes
-            )
-        }
-        let waiting = zip(calls, ready).map { $1 == nil ? nil : $0 }
-        for (place, found) in await Self.next(
-            Examination.self,
-            of: waiting,
-            within: Self.reportTimeout
-        ).enumerated() {
-            patients[place].examination = found
-        }
-        let vxlan = Int(state.cluster?.value.vxlanPort ?? 4789)
-        let diagnosis = Diagnosis(patients, own: own, vxlanPort: vxlan, publishedPort: port)
-        return (patients.map(\.name), diagnosis.findings + known)
-    }
-
-    private static func peers(
         _ nodes: [SwarmCore.Node],
         _ state: ClusterState,
-        _ ready: [NodeExaminer.Ready?]
-    ) -> [ExaminedPeer] {
-        let known = state.peers
-        return nodes.enumerated().map { place, node in
+        _ manager: any LocalManager
+    ) async -> Diagnosis {
+        let own = nodes.firstIndex { $0.id == manager.node } ?? 0
+        func diagnosis(_ all: [ExaminedNode]) -> Diagnosis {
+            Diagnosis(
+                all,
+                own: own,
+                vxlanPort: Int(state.cluster?.value.vxlanPort ?? 4789),
+                hasPlainNetwork: state.allNetworks.contains {
+                    $0.spec.isOverlay && !$0.spec.isEncrypted
+                }
+            )
+        }
+        var all = await round(nodes, calling: nodes.map { $0.level >= .probes }, own: own, manager)
+        let first = diagnosis(all)
+        guard first.needsConfirmation else { return first }
+        let again = await round(
+            nodes,
+            calling: all.map { $0.examination != nil },
+            own: own,
+            manager
+        )
+        for place in all.indices { all[place].confirm(by: again[place]) }
+        var confirmed = diagnosis(all)
+        confirmed.addUnconfirmed(of: first)
+        return confirmed
+    }
+
+    /// Lets the nodes probe each other once.
+    private func round(
+        _ nodes: [SwarmCore.Node],
+        calling isCalled: [Bool],
+        own: Int,
+        _ manager: any LocalManager
+    ) async -> [ExaminedNode] {
+        let began = Clock.unixSeconds()
+        let sessions = await Self.each(nodes.indices) { place -> NodeExaminer.Session? in
+            if place == own { return examiner.begin() }
+            return isCalled[place]
+                ? await Self.open(manager.port.call(nodes[place].id, for: .examination)) : nil
+        }
+        let (ended, known) = (Clock.unixSeconds(), manager.state.peers)
+        let peers = nodes.enumerated().map { place, node in
             var peer = ExaminedPeer(number: place, address: node.status.address)
             peer.dataPathAddress = node.description?.dataPathAddress ?? ""
             peer.meshAddress = known[peer.dataPathAddress]?.meshAddress ?? ""
-            (peer.managerAddress, peer.encrypts) = (
-                node.manager?.address, ready[place]?.encrypts ?? false
-            )
+            peer.managerAddress = node.manager?.address
+            peer.encrypts = sessions[place]?.ready.encrypts ?? false
+            peer.publishedPort = sessions[place]?.ready.publishedPort
             return peer
+        }
+        let broken = nodes.map { $0.description?.brokenPaths ?? [] }
+        let examinations = await Self.each(nodes.indices) { place in
+            let others = peers.filter { peer in
+                let distance = abs(peer.number - place)
+                let isSuspect =
+                    broken[place].contains(peer.dataPathAddress)
+                    || broken[peer.number].contains(peers[place].dataPathAddress)
+                return distance > 0
+                    && (min(distance, peers.count - distance) <= Self.neighbours
+                        || [place, peer.number].contains(own) || isSuspect)
+            }
+            return await sessions[place]?.examine(
+                NodeExaminer.Order(number: place, peers: others, own: peers[place])
+            )
+        }
+        let (members, state) = (await examiner.host.gossipMembers() ?? [:], manager.state)
+        return nodes.enumerated().map { place, node in
+            var found = ExaminedNode(
+                id: node.id,
+                name: node.shownName,
+                address: node.status.address
+            )
+            found.managerEndpoint = node.manager.flatMap { SocketEndpoint($0.address) }
+            found.isDown = state.node(node.id)?.status.state == .down
+            found.examination = examinations[place]
+            found.gossip = IPAddress(found.address).flatMap { members[$0] }
+            // The node has read its clock somewhere in between.
+            if let time = sessions[place]?.ready.unixSeconds {
+                found.clockOffset = time &- min(max(time, began), ended)
+            }
+            return found
         }
     }
 
-    /// The next message of each call; nil for those that fail or are late.
-    private static func next<Message: Decodable & Sendable>(
-        _ type: Message.Type,
-        of calls: [NodeCall?],
-        within limit: Duration
-    ) async -> [Message?] {
-        await withTaskGroup(of: (Int, Message?)?.self) { group in
-            for case (let place, let call?) in calls.enumerated() {
-                group.addTask {
-                    (place, try? Message(callBytes: try await call.read() ?? []))
-                }
+    private static func open(_ call: NodeCall) async -> NodeExaminer.Session? {
+        let ready = await withTimeout(readyTimeout) {
+            try? NodeExaminer.Ready(callBytes: try await call.read() ?? [])
+        }
+        guard let ready else { return nil }
+        return NodeExaminer.Session(ready: ready) { order in
+            call.send(order.callBytes)
+            return await withTimeout(reportTimeout) {
+                try? Examination(callBytes: try await call.read() ?? [])
             }
-            group.addTask {
-                // A node that is cut off says nothing at all.
-                try? await Task.sleep(for: limit)
-                return nil
-            }
-            var messages = [Message?](repeating: nil, count: calls.count)
-            for _ in calls.compactMap({ $0 }) {
-                guard case let (place, message)?? = await group.next() else { break }
-                messages[place] = message
-            }
-            group.cancelAll()
-            return messages
         }
     }
+
+    /// Runs `body` for all places at once.
+    private static func each<Value: Sendable>(
+        _ places: Range<Int>,
+        _ body: @escaping @Sendable (Int) async -> Value?
+    ) async -> [Value?] {
+        await withTaskGroup(of: (Int, Value?).self) { group in
+            for place in places { group.addTask { (place, await body(place)) } }
+            var values = [Value?](repeating: nil, count: places.count)
+            for await (place, value) in group { values[place] = value }
+            return values
+        }
+    }
+}
+
+extension SwarmCore.Node {
+    /// A node that is joining has no hostname yet.
+    fileprivate var shownName: String { hostname == "" ? "\(id)" : hostname }
 }

@@ -20,6 +20,7 @@ package actor EngineLink {
         package var problem = ""
         /// Whether the engine works but must not run tasks, because it is in a swarm itself.
         package var isInSwarm = false
+        var isUnreachable = false
     }
 
     /// The last answer to a question that is asked once at a time.
@@ -84,16 +85,21 @@ package actor EngineLink {
         return finding.value
     }
 
-    /// Why the engine cannot run tasks, or else its data directory; neither without an engine.
-    func examine() async -> (problem: String?, directory: String?) {
-        guard let http else { return (nil, nil) }
+    /// Why the engine cannot run tasks and the command that helps, or else its data directory.
+    func examine() async -> (problem: String?, fix: String?, directory: String?) {
+        guard let http else { return (nil, nil, nil) }
         var found = await look()
         // A busy engine gets a second chance.
         if found.problem == Self.slow { found = await look() }
-        if found.problem != "" { return (found.problem, nil) }
+        if found.problem != "" {
+            let unit = http.socketPath.contains("podman") ? "podman.socket" : "docker"
+            let isDown = found.isUnreachable || found.problem == Self.slow
+            return (found.problem, isDown ? "systemctl restart \(unit)" : nil, nil)
+        }
         let info = try? await http.send(HTTPRequest("GET", "/info"), timeoutMilliseconds: 1_000)
         return (
-            nil, info.flatMap { try? JSONValue(parsing: $0.body) }?["DockerRootDir"]?.stringValue
+            nil, nil,
+            info.flatMap { try? JSONValue(parsing: $0.body) }?["DockerRootDir"]?.stringValue
         )
     }
 
@@ -170,6 +176,7 @@ package actor EngineLink {
         } catch {
             finding.problem = "\(error)"
             if case .inSwarm = error { finding.isInSwarm = true }
+            if case .unreachable = error { finding.isUnreachable = true }
         }
         return finding
     }

@@ -1,0 +1,168 @@
+import Base
+import DataPlane
+import LinuxSystem
+import Node
+import Overlay
+import Waiting
+
+/// One round of a node's probes of other nodes; it listens for theirs from its creation.
+///
+/// A UDP port answers no probe. So each node sends its number there, and the receiver sees whether
+/// that has passed its firewall.
+struct PeerProbes: Sendable {
+    private typealias Heard = any WritableKeyPath<PeerResult, Bool?> & Sendable
+    private typealias Connection = (
+        peer: Int, key: WritableKeyPath<PeerResult, PeerResult.Port?>,
+        endpoint: SocketEndpoint
+    )
+
+    /// Time for five attempts.
+    static let milliseconds: UInt64 = 1_300
+    private static let measureMilliseconds: UInt64 = 400
+
+    let tables: OverlayTables
+    private let monitor: PathMonitor?
+    private let listeners: [(key: Heard, port: UInt16, listener: ProbeListener?)]
+
+    init(_ monitor: PathMonitor?) {
+        self.monitor = monitor
+        tables = monitor?.plane.tables ?? OverlayTables()
+        var ports: [(Heard, UInt16)] = [(\.isHeardByGossip, SwarmGossip.port)]
+        if let port = monitor?.vxlanPort {
+            ports += [(\.isHeardOnDataPort, port), (\.isHeardOnWireGuardPort, port &- 1)]
+        }
+        listeners = ports.map { ($0, $1, try? ProbeListener(port: $1)) }
+    }
+
+    /// The results by the nodes' numbers; this node's own has only its published port.
+    func run(_ order: NodeExaminer.Order) async -> [Int: PeerResult] {
+        if order.peers.isEmpty { return [:] }
+        let end = ContinuousClock.now + .milliseconds(Self.milliseconds)
+        async let marks: Void = sendMarks(order)
+        async let paths = testPaths(to: order.peers)
+        var results = await connect(order)
+        for (peer, path, found) in await paths {
+            if path.isEncrypted {
+                results[peer]?.wireGuard = found
+            } else {
+                results[peer]?.vxlan = found
+            }
+        }
+        await marks
+        // The others send for as long.
+        try? await Task.sleep(until: end)
+        for (key, port, listener) in listeners {
+            guard let heard = listener?.datagrams(),
+                order.own.map({ address(of: $0, port) != nil }) ?? true
+            else { continue }
+            for peer in order.peers where address(of: peer, port) != nil {
+                results[peer.number]?[keyPath: key] = heard.contains(Self.mark(peer.number))
+            }
+        }
+        // What the node would repair within a minute must not fail the repeated probes too.
+        if tables.isComplete,
+            results.values.contains(where: {
+                $0.gossipPort == .open
+                    && ($0.forwardedPort ?? .open != .open || $0.vxlan?.fault != nil)
+            })
+        {
+            _ = await monitor?.plane.repair()
+        }
+        return results
+    }
+
+    private static func mark(_ number: Int) -> [UInt8] {
+        [UInt8(truncatingIfNeeded: number >> 8), UInt8(truncatingIfNeeded: number)]
+    }
+
+    private func address(of peer: ExaminedPeer, _ port: UInt16) -> IPv4Address? {
+        IPv4Address(port == SwarmGossip.port ? peer.address : peer.dataPathAddress)
+    }
+
+    private func sendMarks(_ order: NodeExaminer.Order) async {
+        await withDiscardingTaskGroup { group in
+            for (_, port, _) in listeners {
+                let probes = order.peers.compactMap { address(of: $0, port) }.map {
+                    Probe.datagram(
+                        SocketEndpoint(address: .v4($0), port: port),
+                        Self.mark(order.number)
+                    )
+                }
+                // A firewall may admit only the addresses that tunnels use.
+                let source =
+                    port == SwarmGossip.port || tables.tunnel?.mtu == nil
+                    ? nil : tables.tunnel?.address
+                group.addTask { _ = await Self.run(probes, from: source) }
+            }
+        }
+    }
+
+    /// Runs probes from the node's own namespace; empty if that is not possible.
+    static func run(_ probes: [Probe], from source: IPv4Address? = nil) async -> [Probe.Result] {
+        await onThread { (try? Probe.run(probes, from: source, milliseconds: milliseconds)) ?? [] }
+    }
+
+    private func connect(_ order: NodeExaminer.Order) async -> [Int: PeerResult] {
+        var (direct, forwarded): ([Connection], [Connection]) = ([], [])
+        for peer in order.peers + [order.own].compactMap({ $0 }) {
+            guard let address = IPAddress(peer.address) else { continue }
+            if let port = peer.publishedPort {
+                direct.append(
+                    (peer.number, \.publishedPort, SocketEndpoint(address: address, port: port))
+                )
+            }
+            if peer.number == order.number { continue }
+            let gossip = SocketEndpoint(address: address, port: SwarmGossip.port)
+            direct.append((peer.number, \.gossipPort, gossip))
+            if let manager = peer.managerAddress.flatMap({ SocketEndpoint($0) }) {
+                direct.append((peer.number, \.managerPort, manager))
+            }
+            if !address.isV6, tables.mesh != nil {
+                forwarded.append((peer.number, \.forwardedPort, gossip))
+            }
+        }
+        let routed = forwarded.map { Probe.connect($0.endpoint) }
+        // The mesh is on the gateway bridge like a container.
+        async let routedResults = monitor?.plane.probe(
+            routed,
+            in: .network(.mesh),
+            milliseconds: Self.milliseconds
+        )
+        let directResults = await Self.run(direct.map { .connect($0.endpoint) })
+        var results: [Int: PeerResult] = [:]
+        for (port, result) in Array(zip(direct, directResults))
+            + zip(forwarded, await routedResults ?? [])
+        {
+            results[port.peer, default: PeerResult()][keyPath: port.key] =
+                result == .answered ? .open : result == .refused ? .refused : .silent
+        }
+        return results
+    }
+
+    private func testPaths(to peers: [ExaminedPeer]) async -> [(Int, OverlayPath, PeerResult.Path)]
+    {
+        guard let monitor else { return [] }
+        var paths: [(peer: Int, probe: PathProbe)] = []
+        for peer in peers {
+            guard let node = IPv4Address(peer.dataPathAddress) else { continue }
+            let mesh = IPv4Address(peer.meshAddress).flatMap {
+                tables.knows($0, on: node) ? $0 : nil
+            }
+            for isEncrypted in peer.encrypts ? [false, true] : [false] {
+                let path = OverlayPath(node: node, isEncrypted: isEncrypted)
+                if let probe = tables.probe(of: path, meshAddress: mesh) {
+                    paths.append((peer.number, probe))
+                }
+            }
+        }
+        let faults = await monitor.plane.test(paths.map(\.probe), milliseconds: Self.milliseconds)
+        let narrow = paths.map(\.probe).filter { faults[$0.path] == .tooLarge }
+        let sizes = await monitor.plane.measure(narrow, milliseconds: Self.measureMilliseconds)
+        return paths.compactMap { peer, probe in
+            guard let fault = faults[probe.path] else { return nil }
+            var found = PeerResult.Path(fault: fault, mtu: sizes[probe.path])
+            found.isLasting = monitor.broken[probe.path] != nil
+            return (peer, probe.path, found)
+        }
+    }
+}
