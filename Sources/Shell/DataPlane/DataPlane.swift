@@ -289,7 +289,9 @@ package final class DataPlane: Sendable {
 
     /// The published ports that other programs have.
     package var takenPorts: [OverlayProblem] {
-        problems { if case .port = $0 { true } else { false } }
+        state.withLock { $0.memory.ports }.taken.sorted { $0.key < $1.key }.map {
+            OverlayProblem(.port($0.key), $0.value)
+        }
     }
 
     /// How often the node's rules were restored after another program removed or changed them.
