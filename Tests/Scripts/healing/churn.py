@@ -5,11 +5,13 @@ usage: churn.py EXECUTABLE MINUTES [SEED]
 
 In each round 5 to 7 faults begin within 35 s. A fault that lasts has to be on its node's list of problems. Two minutes
 after the last one, everything in checks.py has to hold. At the end all machines leave, and nothing may be left.
+Meanwhile the doctor runs again and again, and may name no cause that was not planted.
 The seed chooses the faults and the commands; their timing is the machine's. Root only.
 With HOLD=1 the machines stay after a failure.
 """
 
 import concurrent.futures
+import itertools
 import random
 import sys
 import time
@@ -17,6 +19,7 @@ import time
 sys.dont_write_bytecode = True
 
 import checks
+import diagnoses
 from faults import Fault
 from machines import TASK, Lab, laboratory, until
 from workload import User
@@ -35,12 +38,22 @@ def one_round(lab: Lab, user: User, dice: random.Random) -> list[Fault]:
         print(f"  {time.strftime('%T')} {fault}", flush=True)
         fault.happen()
 
-    with concurrent.futures.ThreadPoolExecutor(len(faults)) as threads:
+    def consult() -> None:
+        found = []
+        for machine in itertools.cycle(lab.machines):
+            if all(future.done() for future in running):
+                break
+            found.append(diagnoses.consult(machine, faults, user.extra.name))
+            time.sleep(0.5)
+        print(f"  {len(found)} runs of the doctor had {sum(map(len, found))} findings, all planted", flush=True)
+
+    with concurrent.futures.ThreadPoolExecutor(len(faults) + 1) as threads:
         running = [threads.submit(strike, fault, delay) for fault, delay in zip(faults, delays)]
+        doctor = threads.submit(consult)
         while not all(future.done() for future in running):
             user.step()
             time.sleep(1)
-        for future in running:
+        for future in [*running, doctor]:
             future.result()
     return faults
 

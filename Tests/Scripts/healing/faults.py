@@ -1,6 +1,7 @@
 """What happens to the machines from outside. Each fault lasts for some seconds, and then its cause is gone."""
 
 import contextlib
+import math
 import random
 import re
 import signal
@@ -23,6 +24,7 @@ class Fault:
         self.seconds = dice.choice([1, 4, 8, LASTING])
         self.other = dice.choice([other for other in machine.lab.machines if other is not machine])
         self.was_listed = False
+        self.ended = -math.inf
 
     def __str__(self) -> str:
         return f"{self.action.__name__} on {self.machine.name} for {self.seconds} s"
@@ -30,7 +32,13 @@ class Fault:
     def happen(self) -> None:
         """Plants the fault, waits, and removes its cause."""
         with self.machine.lock:
+            self.ended = math.inf
             self.action(self)
+            self.ended = time.monotonic()
+
+    def was_active(self, since: float) -> bool:
+        """Whether its cause has been there at some time from then until now."""
+        return self.ended >= since
 
     def last(self, problem: str = "") -> None:
         """Waits; `problem` is what the node has to say meanwhile, as a regular expression."""

@@ -1,0 +1,52 @@
+"""Asks the doctor while faults happen; it may name only causes that were planted."""
+
+import re
+import time
+from typing import Any
+
+from faults import Fault
+from machines import Failure, Machine
+
+CLOSING = {"partition", "one_way"}
+ABSENT = {"restart", "kill", "freeze", "power_cut", "lost_address", "loss", "full_disk"} | CLOSING
+KERNEL = {"flush_rules", "delete_link"}
+# The faults that can cause a finding, by its check. No fault causes the other checks, such as `mtu` and `forwarding`.
+CAUSES = {
+    "engine": {"kill_engine", "power_cut", "freeze"},
+    "disk": {"full_disk"},
+    "addresses": {"lost_address"},
+    "upstreams": {"partition", "lost_address"},
+    "firewall": KERNEL,
+    "node": ABSENT | KERNEL | {"kill_engine"},
+} | dict.fromkeys(("quorum", "swarm", "gossip", "managerPort", "vxlan", "wireguard"), ABSENT)
+# These have to be planted on the node that the finding names.
+LOCAL = {"engine", "disk", "addresses", "upstreams", "firewall"}
+# How long after a fault a node may still list its effects. A closed port has to be seen while it is closed.
+AFTERMATH_SECONDS = 35
+
+
+def is_planted(finding: dict[str, str], faults: list[Fault], since: float) -> bool:
+    """Whether a fault explains a finding of a doctor that began at `since`."""
+    if re.search("gets no packets|cannot connect to", finding["problem"]):
+        return any(fault.action.__name__ in CLOSING and fault.was_active(since) for fault in faults)
+    return any(
+        fault.action.__name__ in CAUSES.get(finding["check"], ())
+        and fault.was_active(since - AFTERMATH_SECONDS)
+        and (finding["check"] not in LOCAL or finding["node"] == fault.machine.name)
+        for fault in faults
+    )
+
+
+def consult(machine: Machine, faults: list[Fault], has_left: str) -> list[Any]:
+    """Returns the findings of a machine's doctor; `has_left`: the node that the user takes out of the swarm."""
+    since = time.monotonic()
+    try:
+        findings: list[Any] = machine.get("/waggle/v1/swarm/doctor")["findings"]
+    except Failure:
+        # A fault has struck the machine itself.
+        return []
+    for finding in findings:
+        is_of_user = finding["node"] == has_left and finding["check"] in ("node", "swarm")
+        if not is_of_user and not is_planted(finding, faults, since):
+            raise Failure(f"at {time.strftime('%T')} the doctor of {machine.name} names an unplanted cause: {finding}")
+    return findings
