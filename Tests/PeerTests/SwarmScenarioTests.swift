@@ -15,7 +15,8 @@ import Testing
         "dig",
         "wg",
         "wireguard-go",
-        "socat"
+        "socat",
+        "ethtool"
     ),
     .timeLimit(.minutes(15))
 )
