@@ -48,6 +48,9 @@ package struct OverlayPlan: Sendable {
         problems =
             layout.problems + [unread].compactMap { $0 }.map { OverlayProblem(.firewall, $0) }
             + (hasNoKey ? [OverlayProblem(.encryption, "install wireguard-tools")] : [])
+        // A connection that is sent to a removed interface would hang.
+        let movesPortsFirst = hasPortsOfLeftovers
+        if movesPortsFirst { planPorts() }
         removeLeftovers()
         planGateway()
         planFirewalls()
@@ -58,7 +61,7 @@ package struct OverlayPlan: Sendable {
         for (container, legs) in layout.containers where !container.hasEnded {
             plan(container, legs)
         }
-        planPorts()
+        if !movesPortsFirst { planPorts() }
     }
 
     /// Plans for new backends alone, when nothing else has changed since the last plan.
@@ -336,6 +339,12 @@ package struct OverlayPlan: Sendable {
     /// Leads published ports to the mesh and to containers, when these are ready.
     ///
     /// A daemon that starts again does not know all ports at once; until then they stay.
+    private var hasPortsOfLeftovers: Bool {
+        guard case .loaded(.ports(let old))? = view.rules[.ports] else { return false }
+        let kept = Set(layout.containers.compactMap { $0.1.last?.mark.address.address })
+        return !kept.isSuperset(of: old.targets.values.map(\.address))
+    }
+
     private mutating func planPorts() {
         if tables.services == nil, view.rules[.ports] == .other { return }
         if let ports = layout.publishedPorts(tables) {
