@@ -387,7 +387,13 @@ let package = Package(
             ]
         ),
         tests("HTTPClient", ["HTTPClient", "InProcess", nioCore, nioPosix]),
-        tests("DockerWire", ["Base", "DockerWire", "JSONWire", "ModelSwarm", "Node", "Overlay", "SwarmCore"]),
+        tests(
+            "DockerWire",
+            [
+                "Base", "ClusterWire", "DockerWire", "JSONWire", "ModelSwarm", "Names", "Node",
+                "Overlay", "SwarmCore",
+            ]
+        ),
         tests(
             "HTTPAPI",
             ["Base", "HTTPAPI", "HTTPClient", "InProcess", "JSONWire", "Names", nioCore, nioPosix]

@@ -54,14 +54,31 @@ extension Assignment {
         return targets
     }
 
-    /// The addresses to which services have limited ports, by the ports' numbers.
-    package var portLimits: [UInt16: [CIDR]] {
-        var all: [UInt16: [CIDR]] = [:]
-        for (_, service) in services {
-            // Unordered: the result is a dictionary.
-            for limit in service.limits { all[UInt16(clamping: limit.port)] = limit.blocks }
+    /// The addresses to which services have limited their ports of the mesh.
+    var meshLimits: [NodePort: [CIDR]] {
+        var all: [NodePort: [CIDR]] = [:]
+        // Unordered: the result is a dictionary.
+        for (_, service) in services where !service.limits.isEmpty {
+            for port in service.ports where port.mode == .ingress {
+                if let limit = service.limits.first(where: { $0.port == port.published }) {
+                    all[port.onNode] = limit.blocks
+                }
+            }
         }
         return all
+    }
+
+    /// The same for the ports that a task publishes in host mode.
+    func portLimits(of task: TaskID) -> [NodePort: [CIDR]] {
+        Dictionary(hostLimits.filter { $0.task == task }.map { ($0.port.onNode, $0.blocks) }) { $1 }
+    }
+
+    /// Gives the containers of tasks their limits; one whose task was removed keeps its own.
+    package func limitPorts(of containers: inout [AttachedContainer]) {
+        for place in containers.indices where !containers[place].hostPorts.isEmpty {
+            guard let task = TaskID("\(containers[place].id)"), tasks[task] != nil else { continue }
+            containers[place].portLimits = portLimits(of: task)
+        }
     }
 
     /// The task's networks that the node's engine has.

@@ -12,19 +12,22 @@ package struct NodePlan: Hashable, Sendable {
         /// The networks on which the kernel keeps the backends that it has.
         package var unknown: Set<OverlayID> = []
         package var ports: [NodePort: [IPv4Address]] = [:]
-        package var limits: [UInt16: [CIDR]] = [:]
+        package var limits: [NodePort: [CIDR]] = [:]
         /// The addresses whose tasks have ended since the last plan.
         package var dead: [OverlayID: Set<IPv4Address>] = [:]
     }
 
     /// Nil until the backends are known; what the kernel has stays.
     package private(set) var balance: Balance?
+    /// A change makes a new plan, for `Assignment.limitPorts`.
+    private let hostLimits: [TaskPortLimit]
     package let mesh: RoutingMesh?
     package let wireGuardPeers: [IPv4Address: WireGuardKey]
     /// Each task's ports behind the published ones.
     package private(set) var taskPorts: [OverlayID: [NodePort: UInt16]] = [:]
 
     package init(_ assignment: Assignment, _ backends: Backends?, after old: Backends) {
+        hostLimits = assignment.hostLimits
         mesh = assignment.routingMesh
         wireGuardPeers = assignment.wireGuardPeers
         for (id, task) in assignment.tasks {
@@ -32,7 +35,7 @@ package struct NodePlan: Hashable, Sendable {
         }
         guard let backends else { return }
         var balance = Balance(ports: assignment.meshPorts(backends))
-        balance.limits = assignment.portLimits
+        balance.limits = assignment.meshLimits
         balance.dead = Self.dead(from: old, to: backends)
         // Unordered: the result is a dictionary.
         for (network, new) in backends {

@@ -124,6 +124,7 @@ package struct TaskPlan: Sendable {
             namespace: NamespacePath(pid: pid),
             legs: legs
         )
+        container.portLimits = assignment.portLimits(of: task.id)
         container.meshPorts = assignment.meshPorts(of: task)
         container.sysctls = spec.container?.sysctls.entries.map(\.key) ?? []
         container.portClaim = task.service.map {

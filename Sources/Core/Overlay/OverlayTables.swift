@@ -29,8 +29,8 @@ package struct OverlayTables: Hashable, Sendable {
     package var ports: [NodePort: [IPv4Address]] = [:]
     /// The node's addresses at which published ports answer.
     package var publishedAt: [CIDR] = CIDR("0.0.0.0/0").map { [$0] } ?? []
-    /// The fewer addresses at which some ports answer, by their numbers.
-    package var limits: [UInt16: [CIDR]] = [:]
+    /// The fewer addresses at which some ports of the mesh answer.
+    package var limits: [NodePort: [CIDR]] = [:]
     /// Whether a machine that is no router forwards only the packets of containers.
     package var limitsForwarding = true
     /// Networks; one without a container of this node leaves no trace in the kernel.
@@ -166,6 +166,8 @@ package struct AttachedContainer: Hashable, Sendable {
     package var meshPorts: [NodePort: UInt16] = [:]
     /// The container's ports behind ports of this node alone, by the published ones.
     package var hostPorts: [NodePort: UInt16] = [:]
+    /// The fewer addresses at which some of these answer.
+    package var portLimits: [NodePort: [CIDR]] = [:]
     /// The names of sysctls that the container's user has set, which stay as they are.
     package var sysctls: [String] = []
     /// The user's sysctls of single interfaces, which are set whenever one is created.

@@ -144,7 +144,7 @@ extension OverlayTables {
         guard mesh != nil, !address.isV6, publishedAt.contains(where: { $0.contains(address) })
         else { return [] }
         return ports.filter {
-            $0.key.transport == .tcp && !$0.value.isEmpty && limits[$0.key.number] == nil
+            $0.key.transport == .tcp && !$0.value.isEmpty && limits[$0.key] == nil
         }.keys.sorted()
     }
 

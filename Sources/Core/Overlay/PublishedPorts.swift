@@ -88,26 +88,29 @@ package struct PublishedPorts: Hashable, Sendable {
     package let addresses: [CIDR]
     /// The addresses on the gateway bridge that the ports lead to.
     package let targets: [NodePort: PortTarget]
-    /// The fewer addresses at which some ports answer, by their numbers.
-    package let limits: [UInt16: [CIDR]]
+    /// The fewer addresses at which some ports answer, each as its target asks.
+    package let limits: [NodePort: [CIDR]]
 }
 
 extension OverlayLayout {
     /// The ports that the mesh and containers answer; nil if there are none.
     func publishedPorts(_ tables: OverlayTables) -> PublishedPorts? {
         var targets: [NodePort: PortTarget] = [:]
+        var limits: [NodePort: [CIDR]] = [:]
         var ranks: [NodePort: Int64] = [:]
         for (container, legs) in containers {
             guard let leg = legs.last, leg.place == .node else { continue }
             let address = leg.mark.address.address
-            if container.id == .mesh {
-                // Unordered: each port has one target.
-                for port in tables.ports.keys { targets[port] = PortTarget(address, port.number) }
-            }
-            let rank = container.hasEnded ? -1 : container.portClaim?.rank ?? 0
-            // Unordered: as above.
-            for (port, target) in container.hostPorts where ranks[port] ?? .min < rank {
+            let isMesh = container.id == .mesh
+            let ports =
+                isMesh
+                ? tables.ports.keys.map { ($0, $0.number) } : container.hostPorts.map { ($0, $1) }
+            // The mesh takes a port over as soon as its container has ended.
+            let rank = container.hasEnded ? -2 : isMesh ? -1 : container.portClaim?.rank ?? 0
+            // Unordered: each port has one target.
+            for (port, target) in ports where ranks[port] ?? .min < rank {
                 (targets[port], ranks[port]) = (PortTarget(address, target), rank)
+                limits[port] = isMesh ? tables.limits[port] : container.portLimits[port]
             }
         }
         guard let gateway = tables.gateway, !targets.isEmpty else { return nil }
@@ -115,7 +118,7 @@ extension OverlayLayout {
             containers: gateway.address.subnet,
             addresses: tables.publishedAt,
             targets: targets,
-            limits: tables.limits
+            limits: limits
         )
     }
 }

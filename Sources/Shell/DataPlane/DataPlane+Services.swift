@@ -19,9 +19,19 @@ extension DataPlane {
         _ services: [OverlayID: [IPv4Address: [IPv4Address]]],
         unknown: Set<OverlayID> = [],
         ports: [NodePort: [IPv4Address]] = [:],
-        limits: [UInt16: [CIDR]] = [:],
+        limits: [NodePort: [CIDR]] = [:],
         dead: [OverlayID: Set<IPv4Address>] = [:]
     ) async -> [OverlayProblem]? {
+        // The mesh and the node's rules do not change at once, and the port may have a new owner.
+        let old = tables
+        let relimited =
+            old.limits == limits
+            ? [] : ports.keys.filter { old.ports[$0] != nil && old.limits[$0] != limits[$0] }
+        if !relimited.isEmpty {
+            _ = await self.change { tables in
+                for port in relimited { (tables.ports[port], tables.limits[port]) = ([], []) }
+            }
+        }
         let change = { @Sendable (state: inout State) in
             // The first call lets the node's own rules follow the containers again.
             if state.tables.services == nil { state.isBalancing = false }

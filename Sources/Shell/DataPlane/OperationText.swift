@@ -221,7 +221,7 @@ extension DataPlaneSettings {
             .map(\.description)
         let limits = ports.limits.sorted { $0.key < $1.key }.map { port, blocks in
             let others = blocks.filter { !$0.network.isV6 }.map { "ip daddr != \($0) " }.joined()
-            return "meta l4proto { tcp, udp } th dport \(port) \(others)return"
+            return "meta l4proto \(port.transport.rawValue) th dport \(port.number) \(others)return"
         }
         return """
               set addresses {

@@ -46,12 +46,13 @@ package final class PortRelay: Sendable {
         state.withLock { state in
             guard !state.isClosed, ports != state.ports || isRepair else { return }
             state.ports = ports
-            targets.withLock { $0 = ports?.targets ?? [:] }
             let wanted = ports.map(Self.listeners) ?? []
             for (listener, channel) in state.listeners where !wanted.contains(listener) {
                 try? channel.close().wait()
                 state.listeners[listener] = nil
             }
+            // Only now: a new owner of a port may answer at fewer addresses.
+            targets.withLock { $0 = ports?.targets ?? [:] }
             var problems: Set<String> = []
             for listener in wanted where state.listeners[listener] == nil {
                 do {
@@ -91,7 +92,7 @@ package final class PortRelay: Sendable {
             ports.targets.keys.filter { $0.transport != .sctp }.flatMap { port in
                 // A UDP reply has to come from the address that was asked, so each has its socket.
                 var all = isEverywhere && port.transport == .tcp ? ["::"] : own
-                if let limit = ports.limits[port.number] {
+                if let limit = ports.limits[port] {
                     all = own.filter { text in
                         let twins = [IPAddress(text), text == "::1" ? .v4(loopback) : nil]
                         return twins.contains {

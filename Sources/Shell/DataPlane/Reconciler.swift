@@ -232,7 +232,10 @@ struct Reconciler: Sendable {
         if case .loaded(.ports(let known)) = former { old = known }
         let (before, after) = (old?.targets ?? [:], new?.targets ?? [:])
         let changed = Set(before.keys).union(after.keys)
-            .filter { $0.transport == .udp && before[$0] != after[$0] }
+            .filter {
+                $0.transport == .udp
+                    && (before[$0] != after[$0] || old?.limits[$0] != new?.limits[$0])
+            }
         guard !changed.isEmpty, let containers = (new ?? old)?.containers else { return }
         let numbers = Set(changed.map(\.number))
         // After a restart of the daemon every port is new, and most flows are right.

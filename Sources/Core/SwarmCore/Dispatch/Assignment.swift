@@ -18,7 +18,11 @@ package struct Assignment: Sendable {
     /// What the node's next containers need of secrets and configs.
     package private(set) var files = TaskFiles()
 
-    package init() {}
+    /// The limits of the tasks' own ports; only the node keeps them.
+    package private(set) var hostLimits: [TaskPortLimit] = []
+
+    /// `hostLimits`: those that the node has stored.
+    package init(hostLimits: [TaskPortLimit] = []) { self.hostLimits = hostLimits }
 
     /// The part of the state that concerns a node.
     package init(of node: NodeID, in state: ClusterState) {
@@ -70,7 +74,7 @@ package struct Assignment: Sendable {
 
     /// Applies what a manager has sent.
     package mutating func apply(_ change: AssignmentChange) {
-        if change.isComplete { self = Assignment() }
+        if change.isComplete { self = Assignment(hostLimits: hostLimits) }
         for id in change.removed { tasks[id] = nil }
         for task in change.tasks { tasks[task.id] = task }
         for network in change.networks { networks[network.id] = network }
@@ -94,6 +98,7 @@ package struct Assignment: Sendable {
         for (id, service) in services where !service.hasIngressPort && !usedServices.contains(id) {
             services[id] = nil
         }
+        hostLimits = hostLimits(after: hostLimits)
         files.add(change.files)
         files.keep(for: tasks)
     }
@@ -178,7 +183,12 @@ package struct ServiceAddresses: Hashable, Sendable {
     init(of service: Service) {
         id = service.id
         virtualIPs = service.endpoint?.virtualIPs ?? []
-        ports = service.endpoint?.ports ?? []
+        // The allocator frees a port a moment after the spec has dropped it, and its label with it.
+        let (before, wanted) = (service.endpoint?.spec.ports ?? [], service.spec.ports)
+        ports = (service.endpoint?.ports ?? []).filter {
+            before == wanted || !before.contains(where: $0.isSamePort)
+                || wanted.contains(where: $0.isSamePort)
+        }
         limits = service.spec.annotations.portLimits
     }
 

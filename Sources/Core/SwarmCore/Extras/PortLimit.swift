@@ -22,6 +22,51 @@ package struct PortLimit: Hashable, Sendable {
     }
 }
 
+/// The limit of a port that one task publishes in host mode.
+package struct TaskPortLimit: Hashable, Sendable {
+    package var task: TaskID
+    package var port: PortConfig
+    package var blocks: [CIDR]
+
+    package init(task: TaskID, port: PortConfig, blocks: [CIDR]) {
+        self.task = task
+        self.port = port
+        self.blocks = blocks
+    }
+}
+
+extension PortConfig {
+    func isSamePort(as other: PortConfig) -> Bool {
+        published == other.published && transport == other.transport && mode == other.mode
+    }
+}
+
+extension Assignment {
+    /// A task may outlast its port in the service's spec, and with it the label; then its last limit stays.
+    func hostLimits(after old: [TaskPortLimit]) -> [TaskPortLimit] {
+        var all: [TaskPortLimit] = []
+        for (id, task) in tasks {
+            let template = task.template
+            for port in template.value.endpoint.ports where port.mode == .host {
+                func blocks(in limits: [PortLimit]) -> [CIDR]? {
+                    limits.first { $0.port == port.published }?.blocks
+                }
+                let found =
+                    if let service = task.service.flatMap({ services[$0] }),
+                        service.ports.contains(where: port.isSamePort)
+                    {
+                        blocks(in: service.limits)
+                    } else {
+                        old.first { $0.task == id && $0.port == port }?.blocks
+                            ?? blocks(in: template.value.serviceAnnotations.portLimits)
+                    }
+                if let found { all.append(TaskPortLimit(task: id, port: port, blocks: found)) }
+            }
+        }
+        return all
+    }
+}
+
 extension Annotations {
     /// A value that cannot be read closes its port; an earlier version may have stored one.
     package var portLimits: [PortLimit] {

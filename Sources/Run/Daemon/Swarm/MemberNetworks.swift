@@ -174,6 +174,7 @@ final class MemberNetworks: NodeNetworks {
         if plane.tables.encryption.map({ $0.peers != plan.wireGuardPeers }) == true {
             found = await plane.change { $0.encryption?.peers = plan.wireGuardPeers }
         }
+        await tasks.limitPorts()
         found = await limitForwarding() ?? found
         found = try await join(plan.mesh) ?? found
         let isNew = plane.tables.containers.contains { container in
@@ -285,7 +286,6 @@ final class MemberNetworks: NodeNetworks {
         }
         // The node may have run before in this process, with other containers.
         try await around.gossip.keepOwnPeers(of: containers.map { "\($0.id)" } + [meshKey])
-        await tasks.limitPorts()
         _ = try await join(assignment.routingMesh)
         let mesh = hasRebooted ? nil : assignment.routingMesh?.network
         let kept = (networks + [mesh].compactMap { $0 }).map { "\($0.id)" }

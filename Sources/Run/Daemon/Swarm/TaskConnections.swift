@@ -170,8 +170,8 @@ final class TaskConnections: Sendable {
         if let port = plane.tables.portInUse(of: new) {
             throw NodeFault(.conflict, "Bind for \(port) failed: port is already allocated")
         }
-        if !new.hostPorts.isEmpty { await limitPorts() }
         try await plane.attach(new, to: plan.networks)
+        if !new.hostPorts.isEmpty { await limitPorts() }
         try await tellOthers(of: "\(new.id)", new.legs)
         let gone = (old?.legs ?? []).filter { !new.legs.contains($0) }
         try await withdraw(gone, of: task.id)
@@ -215,11 +215,12 @@ final class TaskConnections: Sendable {
         return true
     }
 
-    /// Puts the limits of ports in place before the ports themselves.
+    /// Follows labels that have changed since containers were connected.
     func limitPorts() async {
-        let limits = assignment.portLimits
-        if limits.allSatisfy({ plane.tables.limits[$0.key] == $0.value }) { return }
-        _ = await plane.change { $0.limits.merge(limits) { $1 } }
+        let old = plane.tables.containers.filter { !$0.hostPorts.isEmpty }
+        var new = old
+        assignment.limitPorts(of: &new)
+        if new != old { _ = await plane.change { assignment.limitPorts(of: &$0.containers) } }
     }
 
     private func writeFiles(

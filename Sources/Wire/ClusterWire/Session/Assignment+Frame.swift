@@ -144,7 +144,10 @@ extension Assignment {
         change.names = names.map(\.value)
         change.peers = peers.map(\.value)
         change.mesh = mesh
-        return StoredAssignment(change: AssignmentRecord(change, isStored: true)).wireBytes
+        return StoredAssignment(
+            change: AssignmentRecord(change, isStored: true),
+            hostLimits: hostLimits
+        ).wireBytes
     }
 
     /// Throws: `WireFault`, such as `.version` for a file of a newer build.
@@ -155,7 +158,7 @@ extension Assignment {
         }
         // The end is written last, so a file that was cut off lacks it.
         guard stored.isWhole else { throw .truncated(offset: storedBytes.count) }
-        self.init()
+        self.init(hostLimits: stored.hostLimits)
         apply(try stored.change.change(at: storedBytes.indices))
     }
 }
@@ -166,6 +169,7 @@ struct StoredAssignment: WireMessage {
 
     var format = formatNewest
     var change: AssignmentRecord
+    var hostLimits: [TaskPortLimit] = []
     var isWhole = true
 
     static var empty: StoredAssignment {
@@ -175,6 +179,7 @@ struct StoredAssignment: WireMessage {
     mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
         coder.number(1, &format)
         coder.message(2, &change)
+        coder.messages(4, &hostLimits)
         coder.flag(3, &isWhole)
     }
 }
@@ -202,6 +207,16 @@ extension PortLimit: WireMessage {
     package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
         coder.number(1, &port)
         coder.blocks(2, &blocks)
+    }
+}
+
+extension TaskPortLimit: WireMessage {
+    package static var empty: TaskPortLimit { TaskPortLimit(task: .none, port: .empty, blocks: []) }
+
+    package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
+        coder.id(1, &task)
+        coder.message(2, &port)
+        coder.blocks(3, &blocks)
     }
 }
 
