@@ -14,6 +14,9 @@ package struct GossipHealth: Sendable {
     /// Names of members that announce the same address as this node.
     private var mirrors: [NodeName: String] = [:]
 
+    /// How the problem begins.
+    static let silence = "gossip: no other member answers; "
+
     /// `isOfSwarm`: whether the swarm decides about the address, instead of the configuration.
     package init(endpoint: SocketEndpoint, isOfSwarm: Bool = false) {
         self.endpoint = endpoint
@@ -58,7 +61,7 @@ package struct GossipHealth: Sendable {
     package func problem(innerInterface: (IPAddress) -> String?) -> String? {
         let isAlone = present.isEmpty && (hasLostMembers || !silent.isEmpty)
         guard isAlone || isIsolated else { return nil }
-        return "gossip: no other member answers; " + cause(innerInterface)
+        return Self.silence + cause(innerInterface)
     }
 
     private func cause(_ innerInterface: (IPAddress) -> String?) -> String {

@@ -17,6 +17,10 @@ extension SwarmService {
     func problems(of node: DockerNode, isThorough: Bool = false) async -> [NodeProblem] {
         let status = driver.status
         var all = await status.lostAddresses + host.nameProblems()
+        // Gossip goes on looking for a node that was removed from the swarm.
+        if status.manager?.state.allNodes.count == 1 {
+            all.removeAll { $0.text.hasPrefix(GossipHealth.silence) }
+        }
         if node.taskProblem != "" {
             all.append(NodeProblem(taskCheck(status), node.taskProblemText))
         }
