@@ -107,6 +107,7 @@ struct DiagnosisTests {
     @Test("faults of one machine")
     func machine() {
         skips(nil) { _ in }
+        skips("slow to answer") { $0.machine.isEngineBusy = true }
         finds("n1: too old. install another") {
             $0.machine.engineProblem = "too old; install another"
         }

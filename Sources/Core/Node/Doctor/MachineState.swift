@@ -34,6 +34,8 @@ package struct MachineState: Hashable, Sendable, Codable {
     package var engineProblem: String?
     /// What to do about it; nil if the problem says that itself.
     package var engineFix: String?
+    /// Whether the engine has not answered yet.
+    package var isEngineBusy: Bool?
     package var firewall = Firewall.nftables
     package var chains: [FirewallChain]?
     /// Unused; older managers need the key.
@@ -121,7 +123,17 @@ package struct MachineState: Hashable, Sendable, Codable {
 
     /// What the node could not check by itself; `isForwardingProbed`: with the help of another node.
     func skipped(of node: String, isForwardingProbed: Bool) -> [SkippedCheck] {
-        let all = (upstreams ?? []).compactMap { $0.skipped(of: node) }
+        var all = (upstreams ?? []).compactMap { $0.skipped(of: node) }
+        if isEngineBusy == true {
+            all.append(
+                SkippedCheck(
+                    node,
+                    .engine,
+                    "its container engine",
+                    why: "it is slow to answer; try again in 15 s"
+                )
+            )
+        }
         guard !isForwardingProbed, chains(at: [.forward]).contains(where: \.dropsByDefault),
             let forwarding
         else { return all }

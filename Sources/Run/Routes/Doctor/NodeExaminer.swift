@@ -47,12 +47,17 @@ struct NodeExaminer: Sendable {
             host.readMachine(directories: directories, address: swarm.running.member?.tunnel)
         }
         machine.version = WaggleVersion.text
-        (machine.engineProblem, machine.engineFix) = (engine.problem, engine.fix)
+        if engine.problem == EngineLink.slow, engine.fix == nil {
+            machine.isEngineBusy = true
+        } else {
+            (machine.engineProblem, machine.engineFix) = (engine.problem, engine.fix)
+        }
         machine.upstreams = await upstreams
         // The doctor names a stopped engine or a missing tool instead of its effects.
         let hasTools = machine.hasIPRoute && machine.nftables != nil
         let explained: [Finding.Check] =
-            (engine.problem == nil ? [] : [.engine]) + (hasTools ? [] : [.subnets, .firewall])
+            (machine.engineProblem == nil ? [] : [.engine])
+            + (hasTools ? [] : [.subnets, .firewall])
         let problems = await swarm.problems(of: swarm.node(), isThorough: true)
         machine.known = problems.filter { !explained.contains($0.check) }.map(\.finding)
         return machine

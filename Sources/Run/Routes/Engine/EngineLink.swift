@@ -43,13 +43,16 @@ package actor EngineLink {
 
     /// How long `look` waits; `waggle status` has to answer also when the engine hangs.
     private static let lookTimeout = Duration.seconds(1)
-    private static let slow = "the container engine timed out"
+    /// After this the doctor takes an engine that has not answered for one that hangs.
+    private static let hangTimeout = Duration.seconds(15)
+    static let slow = "the container engine timed out"
     package static let absent = "engine is null in the configuration"
 
     private let http: HTTPClient?
     private let node: AgentNode
     /// The API versions of the engine when it last answered.
     private let served = Mutex<ClosedRange<DockerVersion>?>(nil)
+    private var askedAt = ContinuousClock.now
     private var finding = Answer(value: Finding())
     private var connection = Answer<Result<EngineProxy, EngineProblem>?>(value: nil)
 
@@ -75,6 +78,7 @@ package actor EngineLink {
     /// What is known of the engine, at most two seconds old if it answers in time.
     package func look() async -> Finding {
         if finding.beginAsking() {
+            askedAt = .now
             Task {
                 let found = await ask()
                 finding.settle(found)
@@ -93,7 +97,9 @@ package actor EngineLink {
         if found.problem == Self.slow { found = await look() }
         if found.problem != "" {
             let unit = http.socketPath.contains("podman") ? "podman.socket" : "docker"
-            let isDown = found.isUnreachable || found.problem == Self.slow
+            let isDown =
+                found.isUnreachable
+                || found.problem == Self.slow && .now > askedAt + Self.hangTimeout
             return (found.problem, isDown ? "systemctl restart \(unit)" : nil, nil)
         }
         let info = try? await http.send(HTTPRequest("GET", "/info"), timeoutMilliseconds: 1_000)
