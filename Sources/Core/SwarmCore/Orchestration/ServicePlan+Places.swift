@@ -18,6 +18,13 @@ extension ServicePlan {
             if row.value.observed != .complete || !rule.isJob { stop(row) }
         }
         let standing = place.standing
+        // Neither a wait for a node nor a restart delay says anything about a changed spec.
+        let obsolete = standing.filter {
+            ($0.value.observed < .assigned || $0.value.restarts > 0 && $0.value.desired == .ready)
+                && isAmended($0)
+        }
+        for task in obsolete { stop(task) }
+        if !obsolete.isEmpty { return }
         switch standing.count {
         case 0: restart(place)
         case 1: keep(standing[0], in: place)
@@ -51,6 +58,7 @@ extension ServicePlan {
         let isSame = isCurrent(last)
         // A new spec is a new attempt, so it does not wait for the old one's restart delay.
         if !isSame, mayBegin(place) { return create(place, .updated) }
+        if last.value.observed != .complete, isAmended(last) { return create(place, .failed) }
         switch rule.verdict(after: last, in: place) {
         case .again(let due, let restarts, let cause):
             guard due <= time else { return wait(until: due) }
@@ -95,7 +103,7 @@ extension ServicePlan {
     {
         var restarts: UInt32 = 0
         if let failed = place.tasks.last, failed.id != task.id, failed.value.hasEndedByItself,
-            isCurrent(failed)
+            isCurrent(failed), !isAmended(failed)
         {
             let start = rule.start(of: failed)
             guard start <= time else { return wait(until: start) }

@@ -159,16 +159,15 @@ struct ServicePlan {
         if let known = templates.first(where: { $0.0 === task.value.template }) {
             return known.isCurrent
         }
-        var template = task.value.template.value
-        template.serviceAnnotations = service.template.value.serviceAnnotations
-        template.spec.placement = service.spec.task.placement
-        if var container = template.spec.container, let wanted = service.spec.task.container {
-            container.registryAuth = wanted.registryAuth
-            template.spec.runtime = .container(container)
-        }
-        let isCurrent = template == service.template.value
+        let isCurrent = service.keeps(task.value.template)
         templates.append((task.value.template, isCurrent))
         return isCurrent
+    }
+
+    /// Whether only the placement or the credentials have changed, which may be why the task failed.
+    mutating func isAmended(_ task: Shared<SwarmTask>) -> Bool {
+        task.value.specVersion != service.specVersion && isCurrent(task)
+            && task.value.template.value.spec != service.spec.task
     }
 
     /// Why an active task must be replaced; nil if it may stay.
@@ -185,6 +184,20 @@ struct ServicePlan {
     func isLost(_ task: Shared<SwarmTask>) -> Bool {
         guard let node = task.value.node else { return false }
         return judge.flaw(of: state.find(node)) == .nodeLost
+    }
+}
+
+extension Service {
+    /// Whether a task of that template needs no update.
+    func keeps(_ other: Shared<TaskTemplate>) -> Bool {
+        var other = other.value
+        other.serviceAnnotations = template.value.serviceAnnotations
+        other.spec.placement = spec.task.placement
+        if var container = other.spec.container, let wanted = spec.task.container {
+            container.registryAuth = wanted.registryAuth
+            other.spec.runtime = .container(container)
+        }
+        return other == template.value
     }
 }
 
