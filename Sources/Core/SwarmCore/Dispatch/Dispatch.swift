@@ -167,7 +167,7 @@ package struct Dispatch: ~Copyable, Engine {
             for task in state.tasks(of: id) {
                 if let node = task.node, sessions[node] != nil { news.changedNodes.insert(node) }
             }
-        case .secret, .config: break
+        case .secret, .config, .home: break
         }
     }
 

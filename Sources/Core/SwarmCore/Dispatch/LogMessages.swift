@@ -22,6 +22,8 @@ package struct LogQuery: Hashable, Sendable {
         case examination = 1
         /// A request of `docker exec`, `cp` or the like for the task's container.
         case container = 2
+        /// One end of `waggle volume move`.
+        case volumes = 3
     }
 
     package var purpose = Purpose.log

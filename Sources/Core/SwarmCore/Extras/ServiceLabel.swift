@@ -7,6 +7,7 @@ package enum ServiceLabel {
     package static let publishPrefix = "waggle.publish."
     package static let devices = "waggle.devices"
 
+    package static let volumes = "waggle.volumes"
     /// The rule of the time zone, which the API adds and hides: all managers have to use the same.
     package static let zoneRule = "waggle.schedule.rule"
     /// A copy of `devices` among the container's labels, so that a change replaces the tasks.

@@ -13,6 +13,7 @@ package struct Change: Hashable, Sendable {
         case network(Step<Network>)
         case secret(Step<Secret>)
         case config(Step<Config>)
+        case home(Step<Home>)
     }
 
     /// The log entry that made the change.

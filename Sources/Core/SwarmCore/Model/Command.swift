@@ -20,6 +20,7 @@ package enum Command: Hashable, Sendable {
     /// Whether to spread the service's tasks over the nodes again. The leader clears the request
     /// when it is done.
     case rebalance(ServiceID, isWanted: Bool)
+    indirect case changeHome(HomeChange)
     indirect case createNetwork(NetworkID, NetworkSpec)
     case removeNetwork(NetworkID)
     indirect case createSecret(SecretID, SecretSpec)
@@ -87,8 +88,10 @@ package struct RulesVersion: Hashable, Comparable, Sendable {
     }
 
     package static let first = RulesVersion(1)
+    /// Homes and their moves; a rollback keeps newer credentials.
+    package static let homes = RulesVersion(2)
     /// The newest version that this build knows.
-    package static let newest = RulesVersion(1)
+    package static let newest = RulesVersion(2)
 
     package static func < (left: RulesVersion, right: RulesVersion) -> Bool { left.raw < right.raw }
 }

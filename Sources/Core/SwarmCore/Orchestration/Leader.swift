@@ -101,8 +101,10 @@ package struct Leader: ~Copyable, Engine {
     package mutating func handle(_ input: consuming Input, at now: Moment) {
         switch input {
         case .applied(let state, let changes?):
+            // New rules are news, although they may change no object.
+            let hasNewRules = state.rulesVersion != self.state.rulesVersion
             self.state = state
-            if changes.isEmpty { return }
+            if changes.isEmpty, !hasNewRules { return }
             note(changes, at: now)
         case .applied(let state, nil):
             self.state = state
@@ -155,6 +157,7 @@ package struct Leader: ~Copyable, Engine {
         if orchestrator.hasMore { return (lastTurn, .due) }
         let due = [
             orchestrator.nextDue, allocationDue, scheduler.nextDue, keyRotation.due(in: state),
+            state.homes.moves.map(\.value.until).min(),
         ].compactMap { $0 }.min()
         return (min(due.map { clock.moment(of: $0) } ?? .distantFuture, watch.nextLook), .due)
     }
@@ -199,7 +202,7 @@ package struct Leader: ~Copyable, Engine {
             return
         }
         var commands = watch.proposals(for: state, at: now)
-        commands += keyRotation.proposals(for: state, at: time)
+        commands += keyRotation.proposals(for: state, at: time) + state.expiredMoves(at: time)
         // The orchestrator gets half of a proposal; allocator and scheduler get the rest.
         commands += orchestrator.proposals(
             for: state,
@@ -250,7 +253,7 @@ extension Change {
         case .node(let step): step.new?.value.meta.updatedAt
         case .service(let step): step.new?.value.meta.updatedAt
         case .task(let step): step.new?.value.meta.updatedAt
-        case .network, .secret, .config: nil
+        case .network, .secret, .config, .home: nil
         }
     }
 }

@@ -69,6 +69,12 @@ package struct Orchestrator: Sendable {
                     lost.forget(old.id)
                 }
                 note(step, in: state)
+            case .home(let step):
+                if let home = step.new?.value, home.isHeld,
+                    let service = state.service(named: home.key.service)
+                {
+                    dirty.insert(service.id)
+                }
             case .cluster, .network, .secret, .config: break
             }
         }
@@ -221,7 +227,7 @@ extension SwarmTask {
     func differs(from old: SwarmTask) -> Bool {
         if desired != old.desired || isLive != old.isLive { return true }
         // A successor, or a task that may not fit, must be followed through each state.
-        if cause != .wanted { return observed != old.observed }
+        if cause != .wanted { return observed != old.observed || reason?.code != old.reason?.code }
         return observed == .running && old.observed != .running
     }
 }

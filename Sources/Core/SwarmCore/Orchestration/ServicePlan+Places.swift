@@ -18,11 +18,7 @@ extension ServicePlan {
             if row.value.observed != .complete || !rule.isJob { stop(row) }
         }
         let standing = place.standing
-        // Neither a wait for a node nor a restart delay says anything about a changed spec.
-        let obsolete = standing.filter {
-            ($0.value.observed < .assigned || $0.value.restarts > 0 && $0.value.desired == .ready)
-                && isAmended($0)
-        }
+        let obsolete = standing.filter { isObsolete($0) }
         for task in obsolete { stop(task) }
         if !obsolete.isEmpty { return }
         switch standing.count {
@@ -30,6 +26,17 @@ extension ServicePlan {
         case 1: keep(standing[0], in: place)
         default: choose(among: standing, in: place)
         }
+    }
+
+    /// Whether a task has to stop before it has a successor.
+    private mutating func isObsolete(_ task: Shared<SwarmTask>) -> Bool {
+        if let home = homes?[task.value.slot], task.value.node.map(home.value.evicts) == true {
+            return true
+        }
+        // Neither a wait for a node nor a restart delay says anything about a changed spec.
+        return
+            (task.value.observed < .assigned
+            || task.value.restarts > 0 && task.value.desired == .ready) && isAmended(task)
     }
 
     /// Like `settle`, for a node that accepts no new tasks: an existing successor still starts or
@@ -178,6 +185,12 @@ extension ServicePlan {
             for task in serving { stop(task) }
             return
         }
+        // The scheduler knows whether the old task is in the way at its home.
+        if target.value.reason?.code == .waitsForOldTask {
+            for task in serving { stop(task) }
+            return
+        }
+        if target.value.reason?.code == .waitsForHome, cause == .updated { return }
         let patience: Duration
         switch cause {
         case .updated: patience = Self.roomAfter

@@ -44,6 +44,8 @@ extension ServicePlan {
     /// Picks the slots to remove: first those without active tasks, then those on the nodes with
     /// the most tasks.
     private func surplus(_ count: Int, of places: [TaskSlot]) -> Set<UInt64> {
+        // A new deploy begins with the lowest slots, and has to find the data that was in use.
+        if homes != nil { return Set(places.suffix(count).map(\.slot)) }
         let ended = places.filter(\.standing.isEmpty).suffix(count).map(\.slot)
         let tasks = places.compactMap { place in
             let standing = place.standing

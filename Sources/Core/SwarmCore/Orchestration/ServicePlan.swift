@@ -18,6 +18,8 @@ struct ServicePlan {
     let rule: RestartRule
     let judge: PlacementCheck
     var idGenerator: IDGenerator
+    /// By slots; nil if the service gets none.
+    let homes: SortedMap<UInt64, Shared<Home>>?
 
     /// Tasks that exceed their nodes' resources.
     let surplus: SortedSet<TaskID>
@@ -47,6 +49,7 @@ struct ServicePlan {
         self.commandsMax = commandsMax
         self.idGenerator = idGenerator
         self.surplus = surplus
+        homes = state.hasHomes(service) ? state.homes.of(service.name) : nil
         rule = RestartRule(service.spec)
         judge = PlacementCheck(service.spec)
     }

@@ -8,7 +8,7 @@ extension Scheduler {
             case .node(let step): note(step.old, step.new)
             case .service(let step): note(step.old, step.new)
             case .cluster(let step): note(step.new)
-            case .network, .secret, .config: break
+            case .network, .secret, .config, .home: break
             }
         }
     }
@@ -162,10 +162,17 @@ extension Scheduler {
     ) {
         var before: Timestamp?
         var after: Timestamp?
+        var hasMounts = false
         services.change(service) { load in
             before = load.oldest
             change(&load)
             after = load.oldest
+            hasMounts = load.hasMounts
+        }
+        if hasMounts {
+            mounting.insert(service)
+        } else if !mounting.isEmpty {
+            mounting.remove(service)
         }
         if before == after { return }
         if let before { queue.remove(Pair(before, service)) }

@@ -25,7 +25,7 @@ extension Scheduler {
         let filter = NodeFilter(turn.needs(of: first.template, strategy))
         for slot in slots where slot.count == 2 && !turn.isFull {
             let (old, new) = (slot[0].value, slot[1].value.id)
-            guard waiting.contains(new), !turn.isLeaving(new), old.observed >= .assigned,
+            guard waiting.contains(new), !turn.needsNoNode(new), old.observed >= .assigned,
                 let id = old.node, most == 0 || slotCounts[id, default: 0] <= most,
                 let node = nodes.place(of: id), fits(filter, on: node, beside: old)
             else { continue }
@@ -36,7 +36,7 @@ extension Scheduler {
     }
 
     /// Whether a node fits but for the ports of the old task.
-    private func fits(_ filter: NodeFilter, on node: Int, beside old: SwarmTask) -> Bool {
+    func fits(_ filter: NodeFilter, on node: Int, beside old: SwarmTask) -> Bool {
         guard let refusal = filter.refusal(of: nodes, at: node) else { return true }
         let own = TaskWeight(old.template).ports
         return refusal == .ports

@@ -15,6 +15,8 @@ package struct Scheduler: Sendable {
     var services = ServiceTable()
     /// Services with waiting tasks, the longest-waiting first.
     var queue: SortedSet<Pair<Timestamp, ServiceID>> = SortedSet()
+    /// Those of them whose tasks have mounts.
+    var mounting: SortedSet<ServiceID> = SortedSet()
     /// Tasks without a node that are to stop.
     var ending: SortedSet<TaskID> = SortedSet()
     /// The default strategy, for services that select none.
@@ -63,9 +65,11 @@ package struct Scheduler: Sendable {
                 .end(id, .shutdown, .scheduler, "no longer needed before it was scheduled")
             )
         }
+        // The room that a task leaves at its home is for its successor.
+        for (id, _) in mounting.prefix(max) where !turn.isFull { prepare(id, &turn) }
         for (key, _) in queue {
             if turn.isFull { break }
-            hold(key.second, &turn)
+            prepare(key.second, &turn)
             place(key.second, &turn)
         }
         explain(&turn)
@@ -73,6 +77,17 @@ package struct Scheduler: Sendable {
         awaited = turn.given.count
         nextDue = turn.due
         return turn.commands
+    }
+
+    /// Handles the tasks of a service that wait for other services or have a home.
+    private mutating func prepare(_ id: ServiceID, _ turn: inout Turn) {
+        guard !mounting.isEmpty, mounting.contains(id) else { return hold(id, &turn) }
+        guard turn.volumes.prepared.insert(id).inserted else { return }
+        hold(id, &turn)
+        guard turn.state.rulesVersion >= .homes, let service = turn.state.find(id),
+            let number = services.place(of: id)
+        else { return }
+        placeAtHomes(service, number, &turn)
     }
 
     /// The working data of one call of `proposals`.
@@ -83,8 +98,9 @@ package struct Scheduler: Sendable {
         let leaving: Set<TaskID>
         var commands: [Command] = []
         var given: [Gift] = []
-        /// Tasks that were placed beside the ones that they replace, or wait for other services.
+        /// Tasks that were placed at their homes or beside the ones that they replace, or have to wait.
         var handled: Set<TaskID> = []
+        var volumes = VolumeNotes()
         var refused: [Refused] = []
         var due: Timestamp?
 

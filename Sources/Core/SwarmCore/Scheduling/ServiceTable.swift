@@ -17,6 +17,8 @@ struct ServiceLoad: Sendable {
         strategy == nil && tasks.total == 0 && groups.isEmpty && failures.isEmpty
     }
 
+    var hasMounts: Bool { groups.contains { $0.hasMounts } }
+
     /// The start time of the longest wait.
     var oldest: Timestamp? {
         guard var oldest = groups.first?.oldest else { return nil }
@@ -30,7 +32,10 @@ struct ServiceLoad: Sendable {
         let version = task.task.value.specVersion
         let place = groups.firstIndex { $0.version >= version } ?? groups.count
         if place == groups.count || groups[place].version != version {
-            groups.insert(WaitingGroup(version: version), at: place)
+            groups.insert(
+                WaitingGroup(version: version, hasMounts: task.task.value.template.value.hasMounts),
+                at: place
+            )
         }
         groups[place].insert(task)
     }
@@ -96,9 +101,11 @@ struct WaitingTask: Comparable, Sendable {
 /// nothing.
 struct WaitingGroup: Sendable {
     let version: Version
+    let hasMounts: Bool
     private(set) var tasks: Deque<WaitingTask> = []
 
-    init(version: Version) {
+    init(version: Version, hasMounts: Bool) {
+        self.hasMounts = hasMounts
         self.version = version
     }
 

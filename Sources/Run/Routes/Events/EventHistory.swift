@@ -54,7 +54,7 @@ package final class EventHistory: EventSource {
 extension Change {
     fileprivate var hasEvent: Bool {
         switch content {
-        case .cluster, .task: false
+        case .cluster, .task, .home: false
         case .config, .network, .node, .secret, .service: true
         }
     }

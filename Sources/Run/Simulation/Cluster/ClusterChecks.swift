@@ -90,7 +90,7 @@ package struct ClusterChecks: Sendable {
             case .node(let step):
                 if let new = step.new?.value { count.note(new) }
                 hold(step.old?.value.holdings ?? [], step.new?.value.holdings ?? [])
-            case .cluster, .secret, .config: break
+            case .cluster, .secret, .config, .home: break
             }
         }
     }
@@ -151,6 +151,7 @@ package struct ClusterChecks: Sendable {
             "task \(task.id) went to \(id), which \(flaw ?? "")",
             subjects
         )
+        checkHome(of: task, on: id, state)
         if let crowd = count.crowd(task, on: id) { fail(.placementAllowed, crowd, subjects) }
     }
 
@@ -219,7 +220,8 @@ package struct ClusterChecks: Sendable {
     /// The number of tasks on each node; nil if anything else influences the placement.
     private func evenCounts(of service: Service, _ state: ClusterState) -> [NodeID: Int]? {
         guard case .replicated = service.spec.mode,
-            service.spec.task.placement?.spreadOver.isEmpty ?? true
+            service.spec.task.placement?.spreadOver.isEmpty ?? true,
+            LocalMounts(service.spec).kept.isEmpty
         else { return nil }
         var counts: [NodeID: Int] = [:]
         for task in state.tasks(of: service.id) {

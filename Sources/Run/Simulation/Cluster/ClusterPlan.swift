@@ -27,6 +27,8 @@ package struct ClusterPlan: Hashable, Sendable {
     /// Lets the seed choose the sizes, the kinds of services and the reliability of the managers'
     /// log.
     package var isWild = false
+    /// Whether services have local volumes, which users move.
+    package var hasVolumes = false
 
     package init() {}
 

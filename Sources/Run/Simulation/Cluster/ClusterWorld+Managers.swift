@@ -118,7 +118,7 @@ extension ClusterWorld {
             case .service(let step):
                 lastChange = now
                 figures.note(step.old?.value, step.new?.value, at: now)
-            case .cluster, .node, .network, .secret, .config: lastChange = now
+            case .cluster, .node, .network, .secret, .config, .home: lastChange = now
             }
         }
     }

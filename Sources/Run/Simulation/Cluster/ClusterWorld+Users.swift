@@ -9,6 +9,7 @@ extension ClusterWorld {
         guard let id = ClusterID("cluster"), let mesh = NetworkID("ingress"),
             let own = NetworkID("network-1")
         else { return }
+        if plan.hasVolumes { store = ClusterStore(ClusterState(applied: .zero, rules: .homes)) }
         var cluster = NewCluster(id: id)
         cluster.spec.annotations.labels["waggle.strategy"] = plan.strategy.rawValue
         var ingress = NetworkSpec(name: "ingress")
@@ -75,6 +76,7 @@ extension ClusterWorld {
         guard now < plan.seconds * 1_000_000_000 else { return }
         let gap = timings.gapMilliseconds
         schedule(.mischief, in: generator.within(1...(2 * gap)) * 1_000_000)
+        if plan.hasVolumes { moveHomes() }
         guard let action = ClusterMischief.next(in: self, &generator) else { return }
         note(.event(action))
         strike(action)

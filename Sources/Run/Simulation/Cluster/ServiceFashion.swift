@@ -11,6 +11,16 @@ enum ServiceFashion {
     ) {
         var container = ContainerSpec()
         container.image = "app:1"
+        if plan.hasVolumes {
+            var mount = Mount()
+            (mount.kind, mount.source, mount.target) = (
+                .volume, "{{.Service.Name}}-{{.Task.Slot}}", "/data"
+            )
+            container.mounts = [mount]
+            if generator.isLucky(percent: 40) {
+                spec.annotations.labels[ServiceLabel.volumes] = "pinned"
+            }
+        }
         spec.task.runtime = .container(container)
         spec.task.networks = [NetworkAttachmentConfig(target: "network-1")]
         reserve(nanoCPUs: 50_000_000, megabytes: 64, &spec)

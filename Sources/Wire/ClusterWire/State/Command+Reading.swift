@@ -46,6 +46,7 @@ extension CommandRecord {
     func command(_ kind: Kind) -> Command? {
         switch kind {
         case .raiseRules: return UInt32(exactly: number).map { .raiseRules(RulesVersion($0)) }
+        case .changeHome: return home.last.map { .changeHome($0) }
         case .setKeys: return setKeys
         case .setConsensus: return consensus.last.map { .setConsensus($0) }
         default: break

@@ -116,6 +116,9 @@ extension Command {
         case .explain(let reference, let reason):
             record.begin(.explain, reference)
             record.reason = reason.map { [$0] } ?? []
+        case .changeHome(let change):
+            record.kind = CommandRecord.Kind.changeHome.rawValue
+            record.home = [change]
         case .raiseRules(let rules):
             record.kind = CommandRecord.Kind.raiseRules.rawValue
             record.number = UInt64(rules.raw)

@@ -49,6 +49,7 @@ package struct CommandRecord: WireMessage {
         case rebalance
         case setManager
         case setConsensus
+        case changeHome
     }
 
     var kind: UInt64 = 0
@@ -94,6 +95,7 @@ package struct CommandRecord: WireMessage {
     var manager: [ManagerStatus] = []
     var consensus: [ClusterIdentity] = []
     var predefined: [PredefinedNetworks] = []
+    var home: [HomeChange] = []
 
     package static var empty: CommandRecord { CommandRecord() }
 
@@ -135,6 +137,7 @@ package struct CommandRecord: WireMessage {
         coder.messages(35, &manager)
         coder.messages(36, &consensus)
         coder.messages(37, &predefined)
+        coder.messages(38, &home)
         coder.kind(40, &cause)
         coder.number(41, &restarts)
     }

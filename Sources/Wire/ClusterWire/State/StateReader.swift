@@ -56,6 +56,7 @@ package struct StateReader: Sendable {
     ) throws(WireFault) {
         guard !hasEnded, hasBegun == (field != StateSnapshot.Field.header),
             field >= lastField || field == StateSnapshot.Field.template
+                || field == StateSnapshot.Field.end
         else { throw .kind(UInt8(clamping: field), offset: range.lowerBound) }
         lastField = field
         switch field {
@@ -75,6 +76,7 @@ package struct StateReader: Sendable {
         case StateSnapshot.Field.memory: memory = try AllocationMemory(stateBytes: bytes, in: range)
         case StateSnapshot.Field.request:
             requests.append(try RecentRequests.Entry(stateBytes: bytes, in: range))
+        case StateSnapshot.Field.home: state.restore(try Home(stateBytes: bytes, in: range))
         case StateSnapshot.Field.end:
             let end = try SnapshotEnd(stateBytes: bytes, in: range)
             guard end.tasks == tasks.count else { throw .truncated(offset: range.lowerBound) }

@@ -7,7 +7,7 @@ package import SwarmCore
 /// state, so the cluster continues meanwhile. Replicas with the same state write the same bytes.
 ///
 ///     header · cluster · networks · secrets · configs · services · nodes
-///     · (template, tasks)... · memory · requests · end
+///     · (template, tasks)... · memory · requests · homes · end
 package enum StateSnapshot {
     /// Minimum size of a piece other than the last.
     package static let pieceBytes = 256 << 10
@@ -27,6 +27,8 @@ package enum StateSnapshot {
         static let memory = 10
         static let request = 11
         static let end = 12
+        /// Before the end, which has its number from the first rules.
+        static let home = 13
     }
 
     /// Encodes the state piece by piece.
@@ -71,6 +73,8 @@ package enum StateSnapshot {
                 case 3:
                     var requests = state.requests.all
                     writer.messages(Field.request, &requests)
+                    var homes = state.homes.all
+                    writer.messages(Field.home, &homes)
                 default:
                     var end = SnapshotEnd(tasks: tasks)
                     writer.message(Field.end, &end)

@@ -10,7 +10,9 @@ package struct NodeLevel: Hashable, Comparable, Sendable {
     package static let probes = NodeLevel(2)
     /// The labels of `ServiceLabel`, revisions of files, and exec for managers.
     package static let labels = NodeLevel(3)
-    package static let current = labels
+    /// Copies of volumes between nodes.
+    package static let volumes = NodeLevel(4)
+    package static let current = volumes
 
     package var number: UInt32
 

@@ -5,7 +5,7 @@ extension SwarmTask {
         switch reason.code {
         case .noFreeAddress, .noFreeSubnet, .noFreeNetworkNumber, .noFreePort, .portTaken,
             .subnetTaken, .networkMissing, .noNodeFits, .updateWaits, .nodeSilent, .quorum,
-            .givenUp:
+            .givenUp, .waitsForHome:
             return reason.text
         default: return ""
         }
@@ -28,7 +28,7 @@ extension UpdateStatus.State {
 }
 
 extension Change {
-    /// The line of the leader's log for a change of a service or a failed task; nil for all others.
+    /// The line of the leader's log for a change of a service or a home, or a failed task; nil for all others.
     ///
     /// What users have written is only in the details.
     package func logLine(
@@ -43,6 +43,19 @@ extension Change {
             return (
                 true, "task failed", ["task": task.displayName, "node": node, "why": task.problem]
             )
+        case .home(let step):
+            guard let old = step.old?.value, let new = step.new?.value else { return nil }
+            var details = [
+                "task": state.name(of: new.key), "node": new.place.hostname,
+                "volumes": old.place.volumes.joined(separator: ","),
+            ]
+            if old.place.node == new.place.node {
+                return old.move != nil && new.move == nil
+                    ? (true, "volume move cancelled", details) : nil
+            }
+            let isCopied = new.others.last?.kind == .outdated
+            details[isCopied ? "outdated" : "earlier"] = old.place.hostname
+            return (!isCopied, isCopied ? "volumes moved" : "task moved without its data", details)
         case .service(let step):
             let old = step.old.flatMap { $0.value.isPendingDelete ? nil : $0.value }
             let new = step.new.flatMap { $0.value.isPendingDelete ? nil : $0.value }

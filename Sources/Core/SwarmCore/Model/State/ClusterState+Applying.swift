@@ -119,7 +119,7 @@ extension ClusterState {
             try allocate(id, version, ports, addresses, stamp)
         case .attachNode(let id, let places): try attach(id, places, stamp)
         case .explain(let reference, let reason): try explain(reference, reason, stamp)
-        case .raiseRules(let version): try raiseRules(version)
+        case .raiseRules(let version): try raiseRules(version, stamp)
         default: try carryOutForUsers(command, stamp)
         }
     }
@@ -134,6 +134,7 @@ extension ClusterState {
         case .rollBackService(let id, let version): try rollBack(id, version, stamp)
         case .removeService(let id): try remove(id, stamp)
         case .rebalance(let id, let isWanted): try rebalance(id, isWanted, stamp)
+        case .changeHome(let step): try change(step, stamp)
         case .setUpdateStatus(let id, let status): try setUpdateStatus(id, status, stamp)
         case .revertUpdate(let id, let version, let why): try revert(id, version, why, stamp)
         case .setJobStatus(let id, let status): try setJobStatus(id, status, stamp)
@@ -180,12 +181,14 @@ extension ClusterState {
     /// Raises the rules version.
     ///
     /// Code that depends on the rules reads `rulesVersion`.
-    private mutating func raiseRules(_ version: RulesVersion) throws(Rejection) {
+    private mutating func raiseRules(_ version: RulesVersion, _ stamp: Stamp) throws(Rejection) {
         guard version > rulesVersion else {
             throw .stale("the cluster goes by rules \(rulesVersion.raw) already")
         }
         if let why = unready(for: version) { throw Rejection(.failedPrecondition, why) }
+        let beginsHomes = rulesVersion < .homes && version >= .homes
         rulesVersion = version
+        if beginsHomes { for service in allServices { findHomes(of: service, stamp) } }
     }
 
     /// Sets or clears the reason why an object is not in its desired state.

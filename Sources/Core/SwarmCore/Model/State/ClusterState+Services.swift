@@ -20,6 +20,7 @@ extension ClusterState {
             service.jobStatus?.lastExecution = stamp.time
         }
         write(service, over: nil, stamp)
+        findHomes(of: service, stamp)
     }
 
     mutating func update(
@@ -35,7 +36,7 @@ extension ClusterState {
             throw .outOfSequence(old.value.meta.version)
         }
         try check(spec, of: old.value)
-        write(replaced(old.value, spec, stamp), over: old, stamp)
+        writeSpec(replaced(old.value, spec, stamp), over: old, stamp)
     }
 
     mutating func rollBack(_ id: ServiceID, _ version: Version, _ stamp: Stamp) throws(Rejection) {
@@ -58,7 +59,7 @@ extension ClusterState {
         status.startedAt = stamp.time
         // A job restarts at once, so there is no rollback to track.
         new.updateStatus = spec.mode?.isJob ?? false ? nil : status
-        write(new, over: old, stamp)
+        writeSpec(new, over: old, stamp)
     }
 
     /// Starts an automatic rollback.
@@ -97,7 +98,17 @@ extension ClusterState {
             new.meta.touch(stamp)
         }
         new.updateStatus = status
+        writeSpec(new, over: old, stamp)
+    }
+
+    private mutating func writeSpec(_ new: Service, over old: Shared<Service>, _ stamp: Stamp) {
         write(new, over: old, stamp)
+        // A label replaces no task.
+        if VolumePolicy(new.spec.annotations.labels)
+            != VolumePolicy(old.value.spec.annotations.labels)
+        {
+            findHomes(of: new, stamp)
+        }
     }
 
     private func replaced(_ old: Service, _ spec: ServiceSpec, _ stamp: Stamp) -> Service {
@@ -153,6 +164,7 @@ extension ClusterState {
         release(old.value.endpoint, of: old.value.id, stamp)
         let networks = wantedNetworks(of: old.value.template)
         write(nil as Service?, over: old, stamp)
+        trimHomes(stamp)
         for network in networks { finishIfUnused(network, stamp) }
     }
 

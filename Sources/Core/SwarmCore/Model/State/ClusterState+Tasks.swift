@@ -120,6 +120,12 @@ extension ClusterState {
             task.enter(status.state, stamp)
         }
         write(new, over: old, stamp)
+        // A node that was away may report the start of a task that has been replaced.
+        if state < .starting, status.state.hasStarted, new.value.desired < .shutdown,
+            rulesVersion >= .homes, new.value.template.value.hasMounts
+        {
+            noteStart(of: new.value, stamp)
+        }
     }
 
     /// Updates details of the same state, such as the container's id or a message.

@@ -18,6 +18,7 @@ package struct ClusterState: Equatable, Sendable {
     package internal(set) var cluster: Shared<Cluster>?
     package internal(set) var ipamState = IPAMState()
     package internal(set) var requests = RecentRequests()
+    package internal(set) var homes = HomeTable()
 
     var nodes: ObjectTree<Node> = ObjectTree()
     var services: ObjectTree<Service> = ObjectTree()

@@ -27,6 +27,7 @@ package struct Reason: Hashable, Sendable {
         case waitsForAgent = 19
         /// Tasks ended as often as the restart policy allows and are not restarted.
         case givenUp = 30
+        case waitsForHome = 31
     }
 
     /// Seconds before the text may be renewed, since its figures change all the time.

@@ -1,0 +1,76 @@
+/// How a service's tasks keep to their data, by the label `waggle.volumes`.
+package enum VolumePolicy: Hashable, Sendable {
+    /// A task goes to its home whenever that can take it.
+    case preferred
+    /// It waits for its home.
+    case pinned
+    case anywhere
+
+    package init(_ labels: Labels) {
+        switch labels[ServiceLabel.volumes] {
+        case "pinned": self = .pinned
+        case "anywhere": self = .anywhere
+        default: self = .preferred
+        }
+    }
+}
+
+/// The mounts of a spec whose data is on one node.
+package struct LocalMounts: Sendable {
+    /// With other types, such as `nfs` and `tmpfs`, the driver `local` keeps no data on the node.
+    private static let localTypes = ["", "none", "bind", "ext4", "xfs", "btrfs", "zfs"]
+
+    package let policy: VolumePolicy
+    /// The sources that give a task a home, as the spec has them.
+    package private(set) var kept: [String] = []
+    /// All local volumes, also those that are only read.
+    private(set) var volumes: [String] = []
+    private(set) var hasTemplates = false
+
+    /// `labels`: the service's current ones.
+    package init(_ spec: TaskSpec, _ labels: Labels) {
+        policy = VolumePolicy(labels)
+        for mount in spec.container?.mounts ?? [] where mount.source != "" {
+            let driver = mount.volume?.driver
+            let isVolume =
+                mount.kind == .volume && ["", "local"].contains(driver?.name ?? "")
+                && Self.localTypes.contains(driver?.options["type"] ?? "")
+            let isTemplate = mount.source.utf8.contains(UInt8(ascii: "{"))
+            // Each task gets a new volume then.
+            if isTemplate,
+                [".Task.ID", ".Task.Name"].contains(where: { mount.source.contains($0) })
+            {
+                continue
+            }
+            hasTemplates = hasTemplates || isTemplate
+            if isVolume { volumes.append(mount.source) }
+            let isKept =
+                policy == .pinned
+                ? isVolume || mount.kind == .bind
+                : policy == .preferred && isVolume && !mount.isReadOnly
+            if isKept, !kept.contains(mount.source) { kept.append(mount.source) }
+        }
+    }
+
+    package init(_ spec: ServiceSpec) { self.init(spec.task, spec.annotations.labels) }
+
+    /// Expands sources for one task; a name that depends on the node stays a template.
+    func names(_ sources: [String], for task: SwarmTask) -> [String] {
+        guard hasTemplates else { return sources }
+        var expander = TemplateExpander(
+            TemplateContext(task, on: .none, hostname: "", platform: Platform())
+        )
+        return sources.map { source in
+            guard !source.contains(".Node"),
+                let bytes = try? expander.expand(Template(Array(source.utf8), isStrict: false))
+            else { return source }
+            return String(decoding: bytes, as: UTF8.self)
+        }
+    }
+}
+
+extension SwarmTask {
+    package var homeKey: Home.Key {
+        Home.Key(service: template.value.serviceAnnotations.name, slot: slot)
+    }
+}
