@@ -34,6 +34,7 @@ struct FormatFields {
         visitor.visit(TaskRecord.self)
         visitor.visit(AllocationMemory.self)
         visitor.visit(RecentRequests.Entry.self)
+        visitor.visit(Home.self)
         visitor.visit(SnapshotEnd.self)
         return visitor.fields
     }

@@ -8,24 +8,27 @@ import SwarmCore
 enum FormatFixture {
     private static let folder = URL(filePath: #filePath).deletingLastPathComponent()
         .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
-        .appending(path: "fixtures/cluster/1")
+        .appending(path: "fixtures/cluster")
 
     /// Whether the files shall be written again, which only a format that nobody uses yet allows.
     static var isWriting: Bool {
         ProcessInfo.processInfo.environment["WAGGLE_WRITE_FIXTURES"] != nil
     }
 
-    static func snapshot() throws -> [UInt8] {
-        [UInt8](try Data(contentsOf: folder.appending(path: "snapshot.bin")))
+    static func snapshot(rules: Int = 1) throws -> [UInt8] {
+        [UInt8](try Data(contentsOf: folder.appending(path: "\(rules)/snapshot.bin")))
     }
 
-    static func text(_ name: String) throws -> String {
-        String(decoding: try Data(contentsOf: folder.appending(path: name)), as: UTF8.self)
+    static func text(_ name: String, rules: Int = 1) throws -> String {
+        String(
+            decoding: try Data(contentsOf: folder.appending(path: "\(rules)/\(name)")),
+            as: UTF8.self
+        )
     }
 
     /// The entries from index 1 on, one line of hexadecimal digits each.
-    static func entries() throws -> [[UInt8]] {
-        try text("entries.txt").split(separator: "\n").map { bytes(ofHex: $0) }
+    static func entries(rules: Int = 1) throws -> [[UInt8]] {
+        try text("entries.txt", rules: rules).split(separator: "\n").map { bytes(ofHex: $0) }
     }
 
     static func bytes(ofHex line: Substring) -> [UInt8] {
@@ -52,12 +55,13 @@ enum FormatFixture {
         let names = [
             1: "SnapshotHeader", 2: "Cluster", 3: "Network", 4: "Secret", 5: "Config",
             6: "Service", 7: "Node", 8: "TaskTemplate", 9: "TaskRecord", 10: "AllocationMemory",
-            11: "RecentRequests.Entry", 12: "SnapshotEnd",
+            11: "RecentRequests.Entry", 12: "SnapshotEnd", 13: "Home",
         ]
-        return format.used(in: try snapshot()[...], names: names)
+        return format.used(in: try (snapshot() + snapshot(rules: 2))[...], names: names)
     }
 
-    static func write(_ story: FormatStory) throws {
+    static func write(_ story: HomeStory) throws {
+        let folder = folder.appending(path: "2")
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
         try Data(story.snapshot).write(to: folder.appending(path: "snapshot.bin"))
         let lines = story.entries.map { entry in
@@ -69,7 +73,7 @@ enum FormatFixture {
     }
 
     private static func write(_ text: String, _ name: String) throws {
-        try Data(text.utf8).write(to: folder.appending(path: name))
+        try Data(text.utf8).write(to: folder.appending(path: "2/\(name)"))
     }
 
     /// What a reader can check, and a digest of all bytes.
@@ -101,6 +105,10 @@ enum FormatFixture {
             lines.append(
                 "task \(task.displayName): \(task.observed.name) \(addresses.joined(separator: " "))"
             )
+        }
+        for home in state.homes.all {
+            let places = ([home.place] + home.others).map { "\($0.kind) on \($0.hostname)" }
+            lines.append("home \(state.name(of: home.key)): \(places.joined(separator: ", "))")
         }
         lines.append("secrets \(state.allSecrets.map(\.id.description).joined(separator: " "))")
         lines.append("configs \(state.allConfigs.map(\.id.description).joined(separator: " "))")

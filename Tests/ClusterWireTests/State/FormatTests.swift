@@ -5,17 +5,23 @@ import Testing
 
 @Suite("Formats of snapshots and messages", .serialized)
 struct FormatTests {
-    @Test("the state of a cluster of format 1 opens and continues as its first build had it")
-    func opens() throws {
-        if FormatFixture.isWriting { try FormatFixture.write(try FormatStory()) }
-        let bytes = try FormatFixture.snapshot()
+    @Test(
+        "the state of a cluster of each format opens and continues as its first build had it",
+        arguments: [1, 2]
+    )
+    func opens(rules: Int) throws {
+        if FormatFixture.isWriting { try FormatFixture.write(try HomeStory()) }
+        let bytes = try FormatFixture.snapshot(rules: rules)
         let state = try StateReader.state(of: bytes)
         #expect(AllocationAudit(of: state).findings == [])
         #expect(StateSnapshot.bytes(of: state) == bytes)
-        let entries = try FormatFixture.entries()
+        let entries = try FormatFixture.entries(rules: rules)
         var store = ClusterStore(state)
         try FormatFixture.apply(entries, to: &store)
-        #expect(FormatFixture.summary(of: store.state) == (try FormatFixture.text("state.txt")))
+        #expect(
+            FormatFixture.summary(of: store.state)
+                == (try FormatFixture.text("state.txt", rules: rules))
+        )
         // The same entries on an empty state.
         var whole = ClusterStore()
         try FormatFixture.apply(entries, to: &whole)
@@ -25,19 +31,21 @@ struct FormatTests {
 
     @Test("entries and snapshots have the fields that their rules allow")
     func fields() throws {
-        let old = Set(try FormatFixture.text("fields.txt").split(separator: "\n").map(String.init))
+        let old = Set(
+            try FormatFixture.text("fields.txt", rules: 2).split(separator: "\n").map(String.init)
+        )
         let new = Set(FormatFields.ofState.lines)
         // A new field needs the next `RulesVersion`: earlier builds halt at it.
         #expect(new.subtracting(old).sorted() == [])
         #expect(old.subtracting(new).sorted() == [])
     }
 
-    @Test("the entries and the snapshot of format 1 have all kinds of commands and all fields")
+    @Test("the entries and the snapshots have all kinds of commands and all fields")
     func complete() throws {
         let format = FormatFields.ofState
         var used: Set<FormatFields.Field> = []
         var kinds: Set<UInt8> = []
-        for entry in try FormatFixture.entries() {
+        for entry in try FormatFixture.entries() + FormatFixture.entries(rules: 2) {
             let commands = try CommandBatch.read(entry).commands
             let isBatch = entry.starts(with: [0x08, 0xe8, 0x07])
             used.formUnion(
@@ -72,6 +80,9 @@ struct FormatTests {
         for node in state.allNodes { walk.visit(node) }
         for task in state.allTasks { walk.visit(task) }
         for request in state.requests.all { walk.visit(request) }
+        for home in try StateReader.state(of: FormatFixture.snapshot(rules: 2)).homes.all {
+            walk.visit(home)
+        }
         walk.visit(state.ipamState.memory)
         #expect(walk.properties.count > 200)
         // A property that no object of the fixture has set might be missing in the codec.
