@@ -33,6 +33,15 @@ extension PlacementPool {
         settleBranches()
     }
 
+    /// Writes the keys of nodes with replaced tasks, which alone may be lower than the stored ones.
+    mutating func discount(_ view: View, _ tasks: TaskCounts, _ nodes: NodeTable) {
+        view.replaced.forEach { place, _ in
+            let position = position(of: place)
+            borrowed.append(Int32(position))
+            set(key(at: position, view, tasks, nodes), at: position)
+        }
+    }
+
     /// Reverts what `begin` and `place` wrote.
     ///
     /// No other load may have changed since `begin`.
@@ -141,8 +150,10 @@ extension PlacementPool {
         let failures =
             view.avoided.isEmpty
             ? 0 : view.avoided.first { $0.place == place }?.failures ?? 0
+        var figures = nodes.loads[place].figures
+        figures.tasks -= view.replaced[place]
         return PlacementKey.key(
-            nodes.loads[place].figures,
+            figures,
             needs,
             serviceTasks: count - view.replaced[place],
             failures: failures

@@ -58,6 +58,7 @@ extension Scheduler {
         let generic = pools[pool].needs.generic
         var generator = SeededGenerator(seed: 0)
         pools[pool].begin(view, services[service].tasks)
+        pools[pool].discount(view, services[service].tasks, nodes)
         for (number, waiting) in group.tasks.enumerated() {
             if turn.isFull { break }
             let id = waiting.task.value.id
