@@ -180,7 +180,7 @@ extension ServicePlan {
         guard target.value.observed < .assigned, let since = target.value.times.last?.time else {
             guard cause == .nodeDrained else { return }
             // A drained node must become empty at some point.
-            let limit = target.value.meta.createdAt.advanced(by: UpdateProgress.progressMax)
+            let limit = target.value.meta.createdAt.advanced(by: progress.limit)
             guard limit <= time else { return wait(until: limit) }
             for task in serving { stop(task) }
             return

@@ -14,6 +14,7 @@ extension ServicePlan {
         } else {
             progress.config.parallelism = 1
         }
+        progress.limit += service.spec.task.container?.healthCheck?.startPeriod ?? .zero
         progress.isPaused = updateState == .paused || updateState == .rollbackPaused
         for place in places { measure(place) }
         progress.isHeld = progress.outdated > 0 && state.obstacle(to: service) != nil

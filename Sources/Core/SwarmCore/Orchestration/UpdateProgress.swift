@@ -11,6 +11,8 @@ struct UpdateProgress: Sendable {
     static let progressMax = Duration.seconds(600)
 
     var config = UpdateConfig()
+    /// `progressMax`, and the start period of the service's health check.
+    var limit = progressMax
     /// Whether the update is paused: no slot starts, and unfinished ones are reverted.
     var isPaused = false
     /// Whether the services that this one starts after are not ready.
@@ -57,9 +59,9 @@ struct UpdateProgress: Sendable {
     ) -> Stage {
         let monitor = config.monitor ?? Self.monitorDefault
         guard let up = task.value.time(since: .running) else {
-            let limit = max(task.value.meta.createdAt, start).advanced(by: Self.progressMax)
+            let limit = max(task.value.meta.createdAt, start).advanced(by: limit)
             if limit > time { return .underWay(until: limit) }
-            let minutes = Self.progressMax.components.seconds / 60
+            let minutes = self.limit.components.seconds / 60
             return .failed("task \(task.id) did not run within \(minutes) minutes", isOver: true)
         }
         let isPausing = up.advanced(by: config.delay) > time
