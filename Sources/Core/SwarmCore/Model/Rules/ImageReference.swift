@@ -6,6 +6,16 @@ package enum ImageReference {
     static let nameBytesMax = 255
     static let tagBytesMax = 128
 
+    /// The registry of an image; empty for the default one.
+    static func registry(of text: String) -> Substring {
+        let first = text.prefix { $0 != "/" }
+        return text.contains("/") && looksLikeHost(first) && first != "docker.io" ? first : ""
+    }
+
+    private static func looksLikeHost(_ part: Substring) -> Bool {
+        part.contains(".") || part.contains(":") || part == "localhost" || part != part.lowercased()
+    }
+
     package static func isValid(_ text: String) -> Bool {
         var rest = Substring(text)
         if let at = rest.firstIndex(of: "@") {
@@ -20,10 +30,7 @@ package enum ImageReference {
         guard rest.utf8.count <= nameBytesMax else { return false }
         var parts = rest.split(separator: "/", omittingEmptySubsequences: false)
         // The first part is a host if it looks like one.
-        if parts.count > 1, let first = parts.first,
-            first.contains(".") || first.contains(":") || first == "localhost"
-                || first != first.lowercased()
-        {
+        if parts.count > 1, let first = parts.first, looksLikeHost(first) {
             guard isHost(first) else { return false }
             parts.removeFirst()
         }

@@ -46,7 +46,7 @@ extension ClusterState {
         guard old.value.meta.version == version else {
             throw .outOfSequence(old.value.meta.version)
         }
-        guard let spec = old.value.previousSpec else {
+        guard let spec = specForRollback(of: old.value) else {
             throw Rejection(.failedPrecondition, "service \(id) does not have a previous spec")
         }
         // Objects that the previous spec refers to may have been removed.
@@ -84,7 +84,7 @@ extension ClusterState {
         status.message = why
         status.startedAt = stamp.time
         do throws(Rejection) {
-            guard let spec = old.value.previousSpec else {
+            guard let spec = specForRollback(of: old.value) else {
                 throw Rejection(.failedPrecondition, "there is no spec before it")
             }
             try check(spec, of: old.value)
@@ -99,6 +99,18 @@ extension ClusterState {
         }
         new.updateStatus = status
         writeSpec(new, over: old, stamp)
+    }
+
+    /// The previous spec, with the newer credentials for its registry; its own may have expired.
+    private func specForRollback(of service: Service) -> ServiceSpec? {
+        guard rulesVersion >= .homes, var spec = service.previousSpec,
+            var old = spec.task.container, let new = service.spec.task.container,
+            new.registryAuth != nil,
+            ImageReference.registry(of: old.image) == ImageReference.registry(of: new.image)
+        else { return service.previousSpec }
+        old.registryAuth = new.registryAuth
+        spec.task.runtime = .container(old)
+        return spec
     }
 
     private mutating func writeSpec(_ new: Service, over old: Shared<Service>, _ stamp: Stamp) {
