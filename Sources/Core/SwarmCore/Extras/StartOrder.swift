@@ -10,6 +10,10 @@ extension Annotations {
 }
 
 extension ClusterState {
+    /// A deploy counts as complete once its stack has not changed for this long.
+    private static let quietSeconds: Int64 = 5
+    private static let deploySecondsMax: Int64 = 60
+
     /// What the service's new tasks wait for; nil if they may start.
     package func obstacle(to service: Service) -> String? {
         service.spec.annotations.dependencies.lazy.compactMap { name -> String? in
@@ -21,10 +25,33 @@ extension ClusterState {
             }
             let isUp = sharedTasks(of: other.id).contains { task in
                 task.value.observed == .running && task.value.desired == .running
+                    && other.keeps(task.value.template)
                     && task.value.node.flatMap { find($0) }?.value.status.state != .down
             }
             return isUp ? nil : "waiting for \(name) to have a healthy task"
         }.first
+    }
+
+    /// When a deploy that changed a service at `start` has probably sent all its changes.
+    ///
+    /// `docker stack deploy` sends them one by one, in any order, and nothing marks its end. Returns
+    /// nil if each service that this one waits for has got new tasks since.
+    func endOfDeploy(of service: Service, since start: Timestamp) -> Timestamp? {
+        let annotations = service.spec.annotations
+        let isKnown = annotations.dependencies.allSatisfy { name in
+            self.service(named: name).map {
+                sharedTasks(of: $0.id).contains {
+                    $0.value.meta.createdAt >= start && $0.value.restarts == 0
+                }
+            } ?? true
+        }
+        if isKnown { return nil }
+        var last = start
+        for (_, other) in services
+        where annotations.stack != "" && other.value.spec.annotations.stack == annotations.stack {
+            last = max(last, other.value.meta.updatedAt)
+        }
+        return min(last.advanced(by: Self.quietSeconds), start.advanced(by: Self.deploySecondsMax))
     }
 
     private func isComplete(_ job: Service) -> Bool {
@@ -58,7 +85,9 @@ extension Scheduler {
         else { return }
         // What it waits for is no change of a node, which would end its rest.
         services[number].rest = nil
-        guard let obstacle = turn.state.obstacle(to: service) else { return }
+        guard let obstacle = turn.state.obstacle(to: service) ?? deploy(of: service, &turn) else {
+            return
+        }
         for group in services[number].groups {
             for task in group.tasks.map(\.task.value) where task.cause == .wanted {
                 turn.handled.insert(task.id)
@@ -70,5 +99,36 @@ extension Scheduler {
                 )
             }
         }
+    }
+
+    /// The first tasks of a stack's new service, or of its changed job, wait for the rest of the deploy.
+    private func deploy(of service: Service, _ turn: inout Turn) -> String? {
+        guard service.spec.annotations.stack != "",
+            service.spec.annotations.labels[ServiceLabel.schedule] == nil,
+            let end = turn.state.endOfDeploy(
+                of: service,
+                since: service.jobStatus?.lastExecution ?? service.meta.createdAt
+            ), turn.time < end
+        else { return nil }
+        turn.wait(until: end)
+        return "waiting for the rest of the deploy"
+    }
+}
+
+extension ServicePlan {
+    /// Whether an update has to wait for the services that this one starts after.
+    mutating func isHeldByOrder(since start: Timestamp) -> Bool {
+        if state.obstacle(to: service) != nil { return true }
+        // Once a slot has begun, the deploy was over.
+        guard progress.open == progress.total,
+            let end = state.endOfDeploy(of: service, since: start), time < end
+        else { return false }
+        wait(until: end)
+        return true
+    }
+
+    /// Whether a slot must not start the new spec yet, whatever has happened to its old task.
+    mutating func awaitsOrder(_ place: TaskSlot) -> Bool {
+        progress.isHeld && !place.tasks.contains { $0.value.hasRun && isCurrent($0) }
     }
 }

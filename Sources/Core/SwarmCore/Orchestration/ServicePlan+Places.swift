@@ -91,6 +91,7 @@ extension ServicePlan {
 
     /// Starts a task that was held ready, once its delay is over and its predecessor has stopped.
     private mutating func release(_ task: Shared<SwarmTask>, in place: TaskSlot) {
+        if awaitsOrder(place) || isUnprepared(task) { return }
         let start = rule.start(of: task)
         guard start <= time else { return wait(until: start) }
         for row in place.tasks where row.value.isLive && row.value.desired >= .shutdown {
@@ -99,6 +100,11 @@ extension ServicePlan {
             guard limit <= time else { return wait(until: limit) }
         }
         propose(.setDesired(task.id, goal))
+    }
+
+    /// Whether a task's start has to wait for its image, so that the start order can be checked last.
+    private func isUnprepared(_ task: Shared<SwarmTask>) -> Bool {
+        progress.hasOrder && task.value.cause == .updated && task.value.observed < .ready
     }
 
     private var stopLimit: Duration {
@@ -141,6 +147,7 @@ extension ServicePlan {
         for task in others where running != nil || !task.value.isServing { stop(task) }
         let serving = others.filter(\.value.isServing)
         guard running == nil, let old = serving.last else { return }
+        if awaitsOrder(place), !target.value.isServing { return }
         handOver(from: serving, to: target, isMoving ? .rebalanced : flaw(of: old) ?? .wanted)
     }
 
@@ -154,7 +161,9 @@ extension ServicePlan {
         guard start <= time else { return wait(until: start) }
         let isLost = serving.allSatisfy { self.isLost($0) }
         if !isLost, startsFirst(cause) {
-            if target.value.desired < goal { propose(.setDesired(target.id, goal)) }
+            if target.value.desired < goal, !isUnprepared(target) {
+                propose(.setDesired(target.id, goal))
+            }
         } else if target.value.observed >= .ready {
             for task in serving { stop(task) }
             if isLost, target.value.desired < goal { propose(.setDesired(target.id, goal)) }

@@ -16,8 +16,11 @@ extension ServicePlan {
         }
         progress.limit += service.spec.task.container?.healthCheck?.startPeriod ?? .zero
         progress.isPaused = updateState == .paused || updateState == .rollbackPaused
+        progress.hasOrder = service.spec.annotations.labels[ServiceLabel.after] != nil
         for place in places { measure(place) }
-        progress.isHeld = progress.outdated > 0 && state.obstacle(to: service) != nil
+        progress.isHeld =
+            progress.hasOrder && (progress.outdated > 0 || isUpdating)
+            && isHeldByOrder(since: updateStart)
         if isUpdating {
             if progress.isFailed, progress.config.failureAction != .proceed {
                 fail()
@@ -113,7 +116,7 @@ extension ServicePlan {
 
     /// Whether a slot with a task of another spec may change to the new one.
     mutating func mayBegin(_ place: TaskSlot) -> Bool {
-        if progress.isPaused { return false }
+        if progress.isPaused || awaitsOrder(place) { return false }
         if firstOfUpdate(place) != nil { return true }
         if progress.isHeld || progress.underWay >= progress.parallelism { return false }
         progress.underWay += 1

@@ -122,7 +122,10 @@ struct ServicePlan {
         )
         task.slot = place.slot
         task.node = place.node
-        task.desired = desired ?? goal
+        // The start order is checked again once the task is ready.
+        let isOrdered =
+            progress.hasOrder && cause == .updated || cause != .wanted && awaitsOrder(place)
+        task.desired = isOrdered ? .ready : desired ?? goal
         task.jobIteration = rule.isJob ? service.jobStatus?.iteration ?? .zero : nil
         task.cause = cause
         task.restarts = restarts

@@ -17,6 +17,8 @@ struct UpdateProgress: Sendable {
     var isPaused = false
     /// Whether the services that this one starts after are not ready.
     var isHeld = false
+    /// Whether it starts after other services at all.
+    var hasOrder = false
     /// Slots in progress, limited by the parallelism.
     var underWay = 0
     /// Slots that have started or still have to.
@@ -59,7 +61,11 @@ struct UpdateProgress: Sendable {
     ) -> Stage {
         let monitor = config.monitor ?? Self.monitorDefault
         guard let up = task.value.time(since: .running) else {
-            let limit = max(task.value.meta.createdAt, start).advanced(by: limit)
+            // The time that a task waits for other services does not count.
+            let isWaiting = task.value.observed == .ready && task.value.desired == .ready
+            let since =
+                !hasOrder ? task.value.meta.createdAt : isWaiting ? time : task.value.desiredAt
+            let limit = max(since, start).advanced(by: limit)
             if limit > time { return .underWay(until: limit) }
             let minutes = self.limit.components.seconds / 60
             return .failed("task \(task.id) did not run within \(minutes) minutes", isOver: true)
