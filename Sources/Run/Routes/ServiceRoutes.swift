@@ -27,17 +27,46 @@ package struct ServiceRoutes: Sendable {
             services.compactMap { service in
                 guard let job = ScheduledJob(service, in: state) else { return nil }
                 let labels = service.spec.annotations.labels
-                let result = job.isRunning ? "running" : job.hasFailed ? "failed" : "complete"
+                let result =
+                    job.isRunning
+                    ? "running" : job.lastRun?.hasFailed == true ? "failed" : "complete"
                 return [
                     "name": .string(service.name),
                     "schedule": .optional(labels[ServiceLabel.schedule]),
                     "zone": .string(labels[ServiceLabel.zone] ?? "UTC"),
-                    "last": time(job.lastStart),
-                    "result": job.lastStart == nil ? .null : .string(result),
+                    "last": time(job.lastRun?.start),
+                    "result": job.lastRun == nil ? .null : .string(result),
                     "next": time(job.nextStart(after: .now)),
                 ]
             }
         )
+    }
+
+    /// Starts a run of a scheduled job now.
+    package func run(job name: String) async throws(DockerFault) {
+        let state = try await state(isWriting: true)
+        guard
+            let service = state.service(named: name)
+                ?? ServiceID(name).flatMap({ state.service($0) }),
+            let job = ScheduledJob(service, in: state)
+        else {
+            throw DockerFault(
+                404,
+                "no scheduled job \(name); see 'waggle jobs', and run any other job with 'docker service update --force'"
+            )
+        }
+        if job.isRunning {
+            throw DockerFault(409, "\(name) is running; see 'docker service ps \(name)'")
+        }
+        // An older leader would not skip the number of this run.
+        guard state.rulesVersion >= .homes else {
+            throw DockerFault(409, "upgrade Waggle on all managers first")
+        }
+        let outcomes = try await swarm.manager?.propose(
+            [.setJobStatus(service.id, job.status(ofRunDue: nil, at: .now))],
+            isRemoval: false
+        )
+        if let rejection = outcomes?.first?.rejection { throw DockerFault(rejection) }
     }
 
     /// `name`: empty for all replicated services.

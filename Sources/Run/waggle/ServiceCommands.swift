@@ -5,8 +5,27 @@ import JSONWire
 struct JobsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "jobs",
-        abstract: "List the scheduled jobs with their last and next runs."
+        abstract: "List the scheduled jobs with their last and next runs.",
+        subcommands: [Run.self]
     )
+
+    struct Run: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Start a scheduled job now; its schedule stays."
+        )
+
+        @Argument(help: "Name of the job's service.") var name: String
+        @OptionGroup var socket: SocketOption
+
+        func run() async throws {
+            _ = try await socket.daemon(for: "jobs", "run").send(
+                "POST",
+                ["swarm", "jobs", "run"],
+                query: [.init("name", name)]
+            )
+            Console.write(name)
+        }
+    }
 
     @OptionGroup var json: JSONFlag
     @OptionGroup var socket: SocketOption

@@ -11,7 +11,9 @@ extension ClusterState {
             status.message = "the job has failed and is not restarted: \(task.status.error)"
             service.updateStatus = status
         }
-        if let job = ScheduledJob(service, in: self), !job.isRunning, !job.hasFailed {
+        if let job = ScheduledJob(service, in: self), !job.isRunning,
+            job.lastStart == nil || job.lastRun?.hasFailed != true
+        {
             // Otherwise `docker service create` would wait for the first run.
             var status = UpdateStatus()
             (status.state, status.message) = (.completed, "waiting for the next scheduled run")

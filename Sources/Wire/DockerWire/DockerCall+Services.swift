@@ -80,7 +80,17 @@ extension DockerCall {
         let fields = try request.object()
         var spec = try serviceSpec(fields)
         let old = try findService(name)
-        let updated = DockerReply.json(["Warnings": review.warnings(spec, fields)])
+        var warnings = review.warnings(spec, fields)
+        if spec.annotations.labels[ServiceLabel.schedule] != nil,
+            spec.task.forceUpdate > old.spec.task.forceUpdate
+        {
+            warnings = .strings(
+                Optional(warnings).texts + [
+                    "--force starts no run of a scheduled job; use 'waggle jobs run \(old.name)'"
+                ]
+            )
+        }
+        let updated = DockerReply.json(["Warnings": warnings])
         switch request.parameter("rollback") ?? "" {
         case "", "none": break
         case "previous":

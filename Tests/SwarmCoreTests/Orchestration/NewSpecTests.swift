@@ -17,7 +17,7 @@ struct NewSpecTests {
         var cluster = try LedCluster.withHomes()
         cluster.isForgetful = true
         let job = try cluster.makeService("migrate") {
-            $0.mode = .replicatedJob(concurrent: 1, total: 1); image("exit-1")(&$0)
+            $0.mode = .replicatedJob(concurrentMax: 1, completions: 1); image("exit-1")(&$0)
         }
         let app = try cluster.makeService("app") { spec in
             (spec.annotations.labels[ServiceLabel.after], spec.mode, spec.update) = (
@@ -44,7 +44,8 @@ struct NewSpecTests {
         var cluster = try LedCluster.withHomes()
         let stack = "com.docker.stack.namespace"
         let job = try cluster.makeDatabase("migrate") {
-            $0.mode = .replicatedJob(concurrent: 1, total: 1); $0.annotations.labels[stack] = "s";
+            $0.mode = .replicatedJob(concurrentMax: 1, completions: 1);
+            $0.annotations.labels[stack] = "s";
             image("exit-1")(&$0)
         }
         try cluster.pass()

@@ -9,7 +9,9 @@ package struct ScheduledJob {
     private let service: Service
     private let schedule: Schedule
     private let zone: TimeZoneRule
-    /// Those of the last run.
+    /// The tasks of all runs that the history has.
+    private let runs: [Shared<SwarmTask>]
+    /// Those of the current run.
     private let places: [TaskSlot]
     /// Whether a task of the last run is still to run or to end.
     package let isRunning: Bool
@@ -24,6 +26,9 @@ package struct ScheduledJob {
         self.schedule = schedule
         zone = labels[ServiceLabel.zoneRule].flatMap { TimeZoneRule($0) } ?? .utc
         let iteration = service.jobStatus?.iteration ?? .zero
+        runs = state.sharedTasks(of: service.id).filter {
+            $0.value.jobIteration?.raw ?? 0 >= Self.firstIteration
+        }
         let rows = state.sharedTasks(of: service.id).filter { $0.value.jobIteration == iteration }
         places = TaskSlot.places(rows, byNode: mode.isByNode)
         let rule = RestartRule(service.spec)
@@ -45,8 +50,15 @@ package struct ScheduledJob {
         }
     }
 
-    package var hasFailed: Bool {
-        !isRunning && places.contains { $0.tasks.last?.value.observed != .complete }
+    /// The last run, also if the job was changed afterwards.
+    package var lastRun: (start: Timestamp, hasFailed: Bool)? {
+        let newest = runs.compactMap(\.value.jobIteration).max()
+        let rows = runs.filter { $0.value.jobIteration == newest }
+        guard let start = lastStart ?? rows.map(\.value.meta.createdAt).min() else { return nil }
+        let places =
+            lastStart == nil
+            ? TaskSlot.places(rows, byNode: service.spec.mode == .globalJob) : places
+        return (start, !isRunning && places.contains { $0.tasks.last?.value.observed != .complete })
     }
 
     var hasTasks: Bool { !places.isEmpty }
@@ -66,11 +78,14 @@ package struct ScheduledJob {
         schedule.next(after: time, in: zone)
     }
 
-    func status(ofRunDue due: Timestamp, at time: Timestamp) -> JobStatus {
+    /// The status that starts a run; `due` is nil for one that a user starts.
+    package func status(ofRunDue due: Timestamp?, at time: Timestamp) -> JobStatus {
         var status = JobStatus()
-        status.iteration = Version(
-            Self.firstIteration + UInt64(clamping: due.nanoseconds / 60_000_000_000)
-        )
+        let last =
+            (runs.compactMap(\.value.jobIteration) + [service.jobStatus?.iteration ?? .zero]).max()
+            ?? .zero
+        let minute = UInt64(clamping: (due ?? .zero).nanoseconds / 60_000_000_000)
+        status.iteration = Version(max(Self.firstIteration + minute, last.raw + 1))
         status.lastExecution = time
         return status
     }

@@ -50,11 +50,14 @@ struct SwarmRoutes: Sendable {
                 let search = ResolverSearch(loop: swarm.host.around.loop, swarm: swarm)
                 return .json(try await search.sandbox(of: parameter("from")).json)
             case ("jobs", "GET"): return .json(try await ServiceRoutes(swarm: swarm).jobs())
+            case ("jobs/run", "POST"):
+                try await ServiceRoutes(swarm: swarm).run(job: parameter("name"))
+                return .done
             case ("rebalance", "POST"):
                 return .json(try await ServiceRoutes(swarm: swarm).rebalance(parameter("service")))
             case ("backup", _), ("jobs", _), ("doctor", _), ("overview", _), ("resolver", _):
                 return RouteError.method(request.method, allowed: ["GET", "HEAD"]).response
-            case ("restore", _), ("reconnect", _), ("rebalance", _):
+            case ("restore", _), ("reconnect", _), ("jobs/run", _), ("rebalance", _):
                 return RouteError.method(request.method, allowed: ["POST"]).response
             default: return RouteError.notFound(request.path).response
             }
