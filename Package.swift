@@ -228,7 +228,7 @@ let package = Package(
             dependencies: [
                 "Agent", "Base", "ClusterPort", "DataPlane", "DockerWire", "Gate", "HTTPAPI",
                 "HTTPClient", "JSONWire", "LinuxSystem", "Manager", "Names", "Node", "NodeStore",
-                "Overlay", "SwarmCore", "Waiting", logging,
+                "OpenSSL", "Overlay", "SwarmCore", "Waiting", logging,
             ],
             path: "Sources/Run/Routes",
             swiftSettings: house

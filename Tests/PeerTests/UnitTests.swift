@@ -36,7 +36,7 @@ struct UnitTests {
         #expect(!Self.value("CapabilityBoundingSet").contains("~"))
         let capabilities = [
             "SYS_ADMIN", "NET_ADMIN", "NET_BIND_SERVICE", "SYS_PTRACE", "DAC_OVERRIDE", "CHOWN",
-            "NET_RAW", "SYS_CHROOT", "SETFCAP",
+            "NET_RAW", "SYS_CHROOT", "SETFCAP", "FOWNER", "FSETID", "MKNOD",
         ]
         #expect(words(Self.value("CapabilityBoundingSet")) == capabilities.map { "CAP_\($0)" })
     }

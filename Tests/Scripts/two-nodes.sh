@@ -22,12 +22,17 @@ milliseconds() {
     echo $(((${EPOCHREALTIME/./} - begun) / 1000))
 }
 
+# What runs after each measurement.
+between() { :; }
+
 # Runs the functions `engine` and `ours` in turn, and judges the median ratio: compare WHAT PAIRS GOAL.
 compare() {
     local ratio first second
     for _ in $(seq "$2"); do
         first=$(milliseconds engine)
+        between
         second=$(milliseconds ours)
+        between
         echo "$first $second"
     done > "$work/times"
     ratio=$(awk '{ printf "%.2f\n", $2 / $1 }' "$work/times" | median)

@@ -186,7 +186,7 @@ package struct Daemon: Sendable {
             },
             answer: { request, input in
                 if SwarmRoutes.concerns(request) {
-                    return .whole(await backups.answer(request, input))
+                    return await backups.answer(request, input)
                 }
                 return isLocal(request)
                     ? .whole(await local.answer(request)) : await docker.answer(request, input)

@@ -104,6 +104,9 @@ extension LocalNode {
             try await TaskCall(environment: environment, task: containers.assignment.tasks[task])
                 .serve(call)
         }
+        calls.register(.volumes) { [weak self] call, _, _ in
+            try await VolumeCall.serve(call, with: self?.running.agent?.engine)
+        }
         calls.register(.examination) { [weak self] call, _, _ in
             guard let self else { return }
             try await NodeExaminer(swarm: self, host: host).serve(call)

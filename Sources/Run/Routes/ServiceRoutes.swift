@@ -10,7 +10,7 @@ package struct ServiceRoutes: Sendable {
 
     package init(swarm: any LocalNode) { self.swarm = swarm }
 
-    private func state(isWriting: Bool) async throws(DockerFault) -> ClusterState {
+    func state(isWriting: Bool) async throws(DockerFault) -> ClusterState {
         let newest = await swarm.manager?.current(isWriting: isWriting)
         try await swarm.node().checkManager()
         if isWriting, newest == nil { throw swarm.manager?.faultWithoutLeader ?? .noLeader }

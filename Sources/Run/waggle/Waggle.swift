@@ -22,7 +22,7 @@ package struct Waggle: AsyncParsableCommand {
             CommandGroup(
                 name: "Swarm",
                 subcommands: [
-                    JobsCommand.self, RebalanceCommand.self, BackupCommand.self,
+                    JobsCommand.self, RebalanceCommand.self, VolumeCommand.self, BackupCommand.self,
                     RestoreCommand.self, ReconnectCommand.self, ImportCommand.self,
                 ]
             ),

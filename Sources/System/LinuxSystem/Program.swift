@@ -88,7 +88,7 @@ package enum Program {
     }
 
     /// A file in memory: unlike a pipe it takes any length, whatever the program reads of it.
-    private static func inputFile(
+    static func inputFile(
         _ program: String,
         _ input: String
     ) throws(Failure) -> Descriptor {
@@ -107,7 +107,7 @@ package enum Program {
         return file
     }
 
-    private static func start(
+    static func start(
         _ words: [String],
         _ input: Int32,
         _ output: Int32,
@@ -167,12 +167,12 @@ package enum Program {
         return nil
     }
 
-    private struct Pipe: ~Copyable {
+    struct Pipe: ~Copyable {
         var reader: Descriptor
         var writer: Descriptor
     }
 
-    private static func pipe(_ program: String) throws(Failure) -> Pipe {
+    static func pipe(_ program: String) throws(Failure) -> Pipe {
         var ends: [Int32] = [-1, -1]
         let code = unsafe waggle_pipe(&ends)
         if code != 0 { throw failure(program, SystemError("pipe2", code: -code)) }

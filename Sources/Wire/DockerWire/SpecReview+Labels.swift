@@ -4,6 +4,7 @@ import SwarmCore
 extension SpecReview {
     private static let serviceLabels = [
         ServiceLabel.schedule, ServiceLabel.zone, ServiceLabel.after, ServiceLabel.devices,
+        ServiceLabel.volumes,
         ContainerLabel.socket, "waggle.rebalance", "waggle.strategy",
     ]
     private static let containerLabels = [ServiceLabel.devices, ContainerLabel.socket]
@@ -13,6 +14,7 @@ extension SpecReview {
         spec.annotations.labels[ServiceLabel.zoneRule] = try zoneRule(of: spec)
         try checkOrder(spec.annotations)
         try checkPorts(of: spec)
+        try checkVolumes(of: spec)
         guard var container = spec.task.container else { return }
         container.labels[ServiceLabel.taskDevices] = spec.annotations.labels[ServiceLabel.devices]
         spec.task.runtime = .container(container)
@@ -71,6 +73,27 @@ extension SpecReview {
             )
         }
         return rule
+    }
+
+    private func checkVolumes(of spec: ServiceSpec) throws(DockerFault) {
+        let label = ServiceLabel.volumes
+        if spec.task.container?.labels[label] != nil {
+            throw Self.invalid(
+                label,
+                "it is on the container; put it under deploy: labels",
+                example: "pinned"
+            )
+        }
+        guard let value = spec.annotations.labels[label], value != "anywhere" else { return }
+        guard value == "pinned" else {
+            throw Self.invalid(label, "it is neither pinned nor anywhere", example: "pinned")
+        }
+        guard state.rulesVersion >= .homes else {
+            throw DockerFault(
+                409,
+                "cannot use the label \(label): upgrade Waggle on all managers first"
+            )
+        }
     }
 
     private func checkOrder(_ annotations: Annotations) throws(DockerFault) {

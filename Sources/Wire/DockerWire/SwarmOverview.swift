@@ -80,6 +80,11 @@ package struct SwarmOverview {
                     "current": .integer(current),
                 ]
             } ?? .null,
+            "homes": .array(
+                state.homes.of(service.name).lazy.filter { !$0.value.value.others.isEmpty }.prefix(
+                    Self.problemsMax
+                ).map { $0.value.value.json(in: state) }
+            ),
             "problemCount": .integer(problems.count),
             "problems": .array(
                 problems.prefix(Self.problemsMax).map { task -> JSONValue in

@@ -17,53 +17,66 @@ struct SwarmRoutes: Sendable {
     /// Whether these routes answer the request; its body is read as a stream then.
     static func concerns(_ request: APIRequest) -> Bool { request.path.starts(with: prefix) }
 
-    func answer(_ request: APIRequest, _ input: APIInput) async -> APIResponse {
-        func parameter(_ name: String) -> String {
-            request.query.first { $0.name == name }?.value ?? ""
-        }
+    func answer(_ request: APIRequest, _ input: APIInput) async -> APIAnswer {
         do {
             try access.check(request.peer)
-            switch (
-                request.path.dropFirst(Self.prefix.count).joined(separator: "/"), request.method
-            ) {
-            case ("backup", "GET"): return try await backup()
-            case ("restore", "POST"):
-                var new = NewSwarm()
-                new.advertiseAddress = parameter("advertise")
-                new.listenAddress = parameter("listen")
-                new.dataPathAddress = parameter("dataPath")
-                return try await restore(input, new)
-            case ("reconnect", "POST"):
-                let manager = parameter("manager")
-                guard SeedAddress(manager, defaultPort: SwarmAddress.standardPort) != nil else {
-                    throw DockerFault(
-                        400,
-                        "invalid manager address \"\(manager)\": expected HOST:PORT"
-                    )
-                }
-                try await swarm.driver.run(.reconnect(manager))
-                return .done
-            case ("doctor", "GET"):
-                return .json(await SwarmDoctor(swarm: swarm, host: swarm.host).report())
-            case ("overview", "GET"): return .json(try await overview())
-            case ("resolver", "GET"):
-                let search = ResolverSearch(loop: swarm.host.around.loop, swarm: swarm)
-                return .json(try await search.sandbox(of: parameter("from")).json)
-            case ("jobs", "GET"): return .json(try await ServiceRoutes(swarm: swarm).jobs())
-            case ("jobs/run", "POST"):
-                try await ServiceRoutes(swarm: swarm).run(job: parameter("name"))
-                return .done
-            case ("rebalance", "POST"):
-                return .json(try await ServiceRoutes(swarm: swarm).rebalance(parameter("service")))
-            case ("backup", _), ("jobs", _), ("doctor", _), ("overview", _), ("resolver", _):
-                return RouteError.method(request.method, allowed: ["GET", "HEAD"]).response
-            case ("restore", _), ("reconnect", _), ("jobs/run", _), ("rebalance", _):
-                return RouteError.method(request.method, allowed: ["POST"]).response
-            default: return RouteError.notFound(request.path).response
+            guard request.method == "POST", request.path == Self.prefix + ["volumes", "move"] else {
+                return .whole(try await respond(request, input))
             }
+            return try await ServiceRoutes(swarm: swarm).move(
+                request.parameter("task"),
+                to: request.parameter("node"),
+                copies: request.parameter("copy") != "false",
+                replaces: request.parameter("replace") == "true"
+            )
         } catch {
             let fault = error as? DockerFault ?? DockerFault(NodeFault(error))
-            return .failure(fault.status, fault.message)
+            return .whole(.failure(fault.status, fault.message))
+        }
+    }
+
+    private func respond(_ request: APIRequest, _ input: APIInput) async throws -> APIResponse {
+        let parameter = request.parameter
+        switch (
+            request.path.dropFirst(Self.prefix.count).joined(separator: "/"), request.method
+        ) {
+        case ("backup", "GET"): return try await backup()
+        case ("restore", "POST"):
+            var new = NewSwarm()
+            new.advertiseAddress = parameter("advertise")
+            new.listenAddress = parameter("listen")
+            new.dataPathAddress = parameter("dataPath")
+            return try await restore(input, new)
+        case ("reconnect", "POST"):
+            let manager = parameter("manager")
+            guard SeedAddress(manager, defaultPort: SwarmAddress.standardPort) != nil else {
+                throw DockerFault(
+                    400,
+                    "invalid manager address \"\(manager)\": expected HOST:PORT"
+                )
+            }
+            try await swarm.driver.run(.reconnect(manager))
+            return .done
+        case ("doctor", "GET"):
+            return .json(await SwarmDoctor(swarm: swarm, host: swarm.host).report())
+        case ("overview", "GET"): return .json(try await overview())
+        case ("resolver", "GET"):
+            let search = ResolverSearch(loop: swarm.host.around.loop, swarm: swarm)
+            return .json(try await search.sandbox(of: parameter("from")).json)
+        case ("jobs", "GET"): return .json(try await ServiceRoutes(swarm: swarm).jobs())
+        case ("jobs/run", "POST"):
+            try await ServiceRoutes(swarm: swarm).run(job: parameter("name"))
+            return .done
+        case ("volumes", "GET"): return .json(try await ServiceRoutes(swarm: swarm).volumes())
+        case ("rebalance", "POST"):
+            return .json(try await ServiceRoutes(swarm: swarm).rebalance(parameter("service")))
+        case ("backup", _), ("jobs", _), ("doctor", _), ("overview", _), ("resolver", _),
+            ("volumes", _):
+            return RouteError.method(request.method, allowed: ["GET", "HEAD"]).response
+        case ("restore", _), ("reconnect", _), ("jobs/run", _), ("rebalance", _),
+            ("volumes/move", _):
+            return RouteError.method(request.method, allowed: ["POST"]).response
+        default: return RouteError.notFound(request.path).response
         }
     }
 
@@ -120,5 +133,11 @@ struct SwarmRoutes: Sendable {
             "workerToken": .optional(cluster?.rootCA.workerToken),
             "locked": .bool(cluster?.unlockKey != nil),
         ])
+    }
+}
+
+extension APIRequest {
+    fileprivate func parameter(_ name: String) -> String {
+        query.first { $0.name == name }?.value ?? ""
     }
 }

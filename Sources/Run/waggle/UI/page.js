@@ -56,6 +56,9 @@ function drawService(service) {
     line(element("strong", "", service.name), quiet(service.image), quiet(service.mode), element("span", `end ${state}`, tasks)),
     drawUpdate(service),
     service.problems.map(task => line(quiet(task.task), mood(task.state), task.reason)),
+    service.homes.flatMap(home => home.others.map(other => line(quiet(home.task),
+      element("span", other.kind === "earlier" ? "bad" : "", `${other.kind} data of ${other.volumes.join(", ")} is on ${other.node}`),
+      quiet(`its home is ${home.node}`)))),
     more > 0 && quiet(`and ${more} more`));
 }
 

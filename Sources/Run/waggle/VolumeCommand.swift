@@ -1,0 +1,112 @@
+import ArgumentParser
+import HTTPAPI
+import HTTPClient
+import JSONWire
+import LinuxSystem
+
+struct VolumeCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "volume",
+        abstract: "Show where the data of tasks is, and move it.",
+        subcommands: [List.self, Move.self]
+    )
+
+    struct List: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "ls",
+            abstract: "List the home of each task that has local volumes."
+        )
+
+        @OptionGroup var json: JSONFlag
+        @OptionGroup var socket: SocketOption
+
+        func run() async throws {
+            try await socket.daemon(for: "volume", "ls").show(
+                ["swarm", "volumes"],
+                asJSON: json.json
+            ) { homes in
+                Views.table(homes, ["TASK", "VOLUMES", "HOME", "STATE", "OTHER DATA"]) { home in
+                    let others = (home["others"]?.arrayValue ?? []).map {
+                        "\(Table.cell($0["kind"])) on \(Table.cell($0["node"]))"
+                    }
+                    return ["task", "volumes", "node"].map { Table.cell(home[$0]) } + [
+                        Table.cell(home["state"]) + (home["pinned"] == true ? ", pinned" : ""),
+                        others.isEmpty ? "-" : others.joined(separator: ", "),
+                    ]
+                }
+            }
+        }
+    }
+
+    struct Move: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Stop a task, copy its volumes to another node, and start it there.",
+            discussion:
+                "It deletes no data. If it is interrupted, the task starts again at its old home."
+        )
+        private static let lineBytesMax = 1 << 16
+
+        @Argument(help: "Task to move, such as db.1.") var task: String
+        @Argument(help: "Hostname or id of its new home.") var node: String
+        @Flag(help: "Set data on that node aside, in a new volume.") var replace = false
+        @Flag(help: "Change only the home; the task starts on the data that is there.") var noCopy =
+            false
+        @OptionGroup var socket: SocketOption
+
+        func validate() throws {
+            if replace, noCopy { throw ValidationError("--replace has no effect with --no-copy") }
+        }
+
+        func run() async throws {
+            let daemon = socket.daemon(for: "volume", "move")
+            // For the usual messages if no daemon answers.
+            _ = try await daemon.send("GET", ["status"])
+            let query = [
+                ("task", task), ("node", node), ("copy", "\(!noCopy)"), ("replace", "\(replace)"),
+            ]
+            let request = APIRequest(
+                method: "POST",
+                path: WaggleRoute.prefix + ["swarm", "volumes", "move"],
+                query: query.map { .init($0, $1) }
+            )
+            do {
+                let call = try await HTTPClient(socketPath: daemon.client.socketPath).begin(
+                    HTTPRequest("POST", request.target)
+                )
+                let status = try await call.head().status
+                var bytes: [UInt8] = []
+                while let part = try await call.next() {
+                    bytes += part
+                    while status == 200, let end = bytes.firstIndex(of: 0x0a) {
+                        try show(try JSONValue(parsing: Array(bytes[..<end])))
+                        bytes.removeSubrange(...end)
+                    }
+                    if bytes.count > Self.lineBytesMax {
+                        throw HTTPClientError.tooLarge(bytesMax: Self.lineBytesMax)
+                    }
+                }
+                if let failure = CommandFailure(
+                    APIResponse(status: status, contentType: "application/json", body: bytes),
+                    in: daemon.words
+                ) {
+                    throw failure
+                }
+            } catch let error as HTTPClientError {
+                throw CommandFailure(
+                    .failed,
+                    what: "volume move",
+                    why: "lost the daemon: \(error)",
+                    advice: "'waggle volume ls' shows where \(task) is"
+                )
+            }
+        }
+
+        private func show(_ line: JSONValue) throws {
+            if let error = line["error"]?.stringValue {
+                throw CommandFailure(.failed, what: "volume move", why: Table.printable(error))
+            }
+            // Not buffered, so that a pipe or a file shows the progress too.
+            StandardStream.output.write(Table.printable(Table.cell(line["status"])) + "\n")
+        }
+    }
+}
