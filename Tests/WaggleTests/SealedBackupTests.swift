@@ -93,6 +93,33 @@ struct SealedBackupTests {
         }
     }
 
+    @Test(
+        "a key opens its backup with other line ends, and from a pipe",
+        arguments: ["", "\r\n", " \n\n"]
+    )
+    func savedKey(end: String) async throws {
+        try await Self.withJournal(of: Vault.self) { folder in
+            let (text, pipe) = (String(repeating: "k", count: 31), Pipe())
+            try Data((text + "\n").utf8).write(to: URL(filePath: "\(folder)/key"))
+            #expect(
+                await Waggle.run([
+                    "journal", "backup", "\(folder)/1", "\(folder)/b", "--key-file",
+                    "\(folder)/key",
+                ]) == .done
+            )
+            try pipe.fileHandleForWriting.write(contentsOf: Data((text + end).utf8))
+            try pipe.fileHandleForWriting.close()
+            let key = "/dev/fd/\(pipe.fileHandleForReading.fileDescriptor)"
+            #expect(
+                await Waggle.run([
+                    "journal", "restore", "\(folder)/b", "\(folder)/2", "--key-file", key,
+                ]) == .done
+            )
+            try pipe.fileHandleForReading.close()
+            #expect(try await Self.values(in: "\(folder)/2") == Self.count)
+        }
+    }
+
     @Test("an encrypted backup that was changed, cut off or extended is refused")
     func damaged() async throws {
         try await Self.withJournal(of: Vault.self) { folder in

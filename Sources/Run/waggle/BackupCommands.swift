@@ -89,7 +89,10 @@ struct RestoreCommand: AsyncParsableCommand {
 
     func run() async throws {
         let bytes = try JournalCopies.run(as: "restore", file, keyFile: key.keyFile) {
-            let source = try BackupStream.source(file, key: try JournalCopies.key(key.keyFile))
+            let source = try BackupStream.source(
+                file,
+                key: try JournalCopies.key(key.keyFile, isNew: false)
+            )
             var bytes: [UInt8] = []
             // Checked here, so that an error names the file.
             try JournalBackup.read(

@@ -20,7 +20,11 @@ final class BackupSource {
         let salt = try Self.salt(in: head)
         switch (salt, key) {
         case (let salt?, let key?):
-            guard let cipher = BackupCipher(key: key, salt: salt, head: head) else {
+            guard
+                let cipher = Self.forms(of: key).lazy.compactMap({
+                    BackupCipher(key: $0, salt: salt, head: head)
+                }).first
+            else {
                 throw BackupKeyFault.otherKey
             }
             self.cipher = cipher
@@ -61,6 +65,19 @@ final class BackupSource {
         let done = try disk.read(file, at: offset, count: count, into: &bytes)
         offset += done
         return Array(bytes.prefix(done))
+    }
+
+    /// The key as it is, and as it may have been before an editor or a password manager saved it.
+    private static func forms(of key: [UInt8]) -> [[UInt8]] {
+        let text = key.starts(with: [0xef, 0xbb, 0xbf]) ? Array(key.dropFirst(3)) : key
+        let lines = text.split { $0 == 0x0a || $0 == 0x0d }.map { line in
+            line.dropLast(line.reversed().prefix { $0 == 0x20 }.count)
+        }
+        let forms = [[0x0a], [0x0d, 0x0a]].flatMap { (end: [UInt8]) -> [[UInt8]] in
+            let joined = Array(lines.joined(separator: end))
+            return [joined + end, joined]
+        }
+        return ([key] + forms).filter { $0.count >= SealedBackup.keyFileBytesMin }
     }
 
     private static func salt(in head: [UInt8]) throws(BackupFile.Fault) -> [UInt8]? {

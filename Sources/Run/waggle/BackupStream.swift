@@ -60,14 +60,11 @@ package enum BackupStream {
 
     /// The content of a key file.
     static func key(in path: String) throws -> [UInt8] {
-        let file = URL(fileURLWithPath: path).resolvingSymlinksInPath()
-        let disk = try DirectoryDisk(lookingAt: folder(of: file.path))
-        let opened = try disk.open(file.lastPathComponent)
-        defer { disk.close(opened) }
-        var bytes: [UInt8] = []
-        let most = SealedBackup.keyFileBytesMax + 1
-        let count = try disk.read(opened, at: 0, count: most, into: &bytes)
-        return Array(bytes.prefix(count))
+        do {
+            return try TextFile.bytes(path: path, bytesMax: SealedBackup.keyFileBytesMax + 2)
+        } catch {
+            throw error.isTooLarge ? BackupKeyFault.size(SealedBackup.keyFileBytesMax + 1) : error
+        }
     }
 
     private static func folder(of path: String) -> String {

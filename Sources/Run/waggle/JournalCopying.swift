@@ -131,10 +131,14 @@ package enum JournalCopies {
     private static let attemptsMax = 5
 
     /// The key in a file; nil without a file.
-    static func key(_ file: String?) throws -> [UInt8]? {
+    ///
+    /// `isNew`: whether it encrypts; one that decrypts may have lost its last newline.
+    static func key(_ file: String?, isNew: Bool = true) throws -> [UInt8]? {
         guard let file else { return nil }
         let key = try BackupStream.key(in: file)
-        guard (SealedBackup.keyFileBytesMin...SealedBackup.keyFileBytesMax).contains(key.count)
+        guard
+            !isNew
+                || (SealedBackup.keyFileBytesMin...SealedBackup.keyFileBytesMax).contains(key.count)
         else { throw BackupKeyFault.size(key.count) }
         return key
     }
@@ -183,7 +187,7 @@ package enum JournalCopies {
         node: UInt64?,
         keyFile: String? = nil
     ) throws -> ClusterCopy.Plan {
-        let key = try key(keyFile)
+        let key = try key(keyFile, isNew: false)
         let manager = FileManager.default
         let found = try? manager.contentsOfDirectory(atPath: path)
         guard found?.isEmpty ?? !manager.fileExists(atPath: path) else {

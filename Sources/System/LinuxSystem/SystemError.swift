@@ -50,6 +50,7 @@ package struct SystemError: Error, Hashable, Sendable, CustomStringConvertible {
     package var isTooLong: Bool { code == EMSGSIZE }
     package var isOutOfDescriptors: Bool { code == EMFILE || code == ENFILE }
     package var isNoSuchFile: Bool { code == ENOENT }
+    package var isTooLarge: Bool { code == EFBIG }
     package var isReadOnly: Bool { code == EROFS }
     package var isInputOutput: Bool { code == EIO }
     package var isTryAgain: Bool { code == EAGAIN || code == EINTR }
