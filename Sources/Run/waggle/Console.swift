@@ -30,30 +30,16 @@ enum Console {
     ///
     /// Throws: `CommandFailure` when it cannot be read or is larger than `bytesMax`.
     static func read(_ path: String, bytesMax: Int) throws -> [UInt8] {
-        var bytes: [UInt8] = []
-        if path == "-" {
-            while bytes.count <= bytesMax, let line = readLine(strippingNewline: false) {
-                bytes += line.utf8
-            }
-        } else {
-            guard let data = FileManager.default.contents(atPath: path) else {
-                throw CommandFailure(
-                    .usage,
-                    what: "",
-                    why: "\(path): cannot be read",
-                    advice: "check that it exists and is readable"
-                )
-            }
-            bytes = Array(data)
+        do {
+            return path == "-"
+                ? try TextFile.standardInput(bytesMax: bytesMax)
+                : try TextFile.bytes(path: path, bytesMax: bytesMax)
+        } catch {
+            let (why, advice) =
+                error.isTooLarge
+                ? ("has more than \(bytesMax) bytes", "split it")
+                : ("cannot be read", "check that it exists and is readable")
+            throw CommandFailure(.usage, what: "", why: "\(path): \(why)", advice: advice)
         }
-        guard bytes.count <= bytesMax else {
-            throw CommandFailure(
-                .usage,
-                what: "",
-                why: "\(path): has more than \(bytesMax) bytes",
-                advice: "split it"
-            )
-        }
-        return bytes
     }
 }

@@ -64,6 +64,8 @@ struct ImportCommand: ParsableCommand {
         )
 
         private static let fileBytesMax = 256 << 20
+        /// A service has about a hundred.
+        private static let valuesMax = 4_000_000
 
         @Argument(help: "File written by 'waggle import save'.") var file: String
         @Option(
@@ -79,7 +81,11 @@ struct ImportCommand: ParsableCommand {
             let specs: SwarmSpecs
             do {
                 let bytes = try Console.read(file, bytesMax: Self.fileBytesMax)
-                let limits = JSONLimits(bytesMax: bytes.count, depthMax: 64, valueCountMax: .max)
+                let limits = JSONLimits(
+                    bytesMax: bytes.count,
+                    depthMax: 64,
+                    valueCountMax: Self.valuesMax
+                )
                 specs = try SwarmSpecs(file: try JSONValue(parsing: bytes, limits: limits))
             } catch let failure as CommandFailure {
                 throw failure
