@@ -35,6 +35,33 @@ struct LabelTests {
         )
     }
 
+    @Test(
+        "quotes and spaces around a value do not count",
+        arguments: [("\"0 3 * * *\"", "0 3 * * *"), ("'@daily'", "@daily"), ("@daily ", "@daily")]
+    )
+    func quotes(text: String, stored: String) throws {
+        var swarm = try testSwarm(nodes: ["a"])
+        let labels: JSONValue = [
+            "waggle.schedule": .string(text), ServiceLabel.zone: "utc", "wagle.after": "db",
+            "note": "'a'",
+        ]
+        let reply = try swarm.send(
+            "POST",
+            "/services/create",
+            [
+                "Name": "job", "Labels": labels, "Mode": ["ReplicatedJob": [:]],
+                "TaskTemplate": ["ContainerSpec": ["Image": "box"]],
+            ]
+        )
+        #expect(
+            reply.json?["Warnings"] == [
+                "the label wagle.after is not known and has no effect; the nearest is waggle.after"
+            ]
+        )
+        let kept = swarm.state.service(named: "job")?.spec.annotations.labels
+        #expect(kept?["waggle.schedule"] == stored && kept?["note"] == "'a'")
+    }
+
     @Test("a port is not limited while a node is older")
     func older() throws {
         var swarm = try testSwarm()

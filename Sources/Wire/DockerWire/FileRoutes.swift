@@ -135,7 +135,7 @@ struct FileRoutes {
             throw DockerFault(400, "the label \(key) is reserved; leave it out")
         }
         guard let value = labels[FileRevisions.updateLabel] else { return }
-        if value != "rolling" {
+        if value.withoutQuotes != "rolling" {
             throw SpecReview.invalid(
                 FileRevisions.updateLabel,
                 "it has only one value",

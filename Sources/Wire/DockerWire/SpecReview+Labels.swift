@@ -11,18 +11,20 @@ extension SpecReview {
 
     /// Checks the labels, and adds the hidden ones that follow from them.
     func settleLabels(of spec: inout ServiceSpec) throws(DockerFault) {
+        spec.annotations.labels.removeQuotes()
         spec.annotations.labels[ServiceLabel.zoneRule] = try zoneRule(of: spec)
         try checkOrder(spec.annotations)
         try checkPorts(of: spec)
         try checkVolumes(of: spec)
         guard var container = spec.task.container else { return }
+        container.labels.removeQuotes()
         container.labels[ServiceLabel.taskDevices] = spec.annotations.labels[ServiceLabel.devices]
         spec.task.runtime = .container(container)
         guard let list = container.deviceList else { return }
         if DeviceMapping.all(in: list) == nil {
             throw Self.invalid(
                 ServiceLabel.devices,
-                "it is not a list of devices",
+                "it is not a list of up to 64 devices",
                 example: "/dev/dri,/dev/ttyUSB0:/dev/zigbee"
             )
         }
@@ -64,7 +66,7 @@ extension SpecReview {
             throw Self.invalid(ServiceLabel.schedule, "\(error)", example: example)
         }
         try checkVersions(of: possibleLeaders, for: ServiceLabel.schedule)
-        guard let zone = labels[ServiceLabel.zone], zone != "UTC" else { return nil }
+        guard let zone = labels[ServiceLabel.zone], zone.uppercased() != "UTC" else { return nil }
         guard let rule = node.zoneRule(zone), TimeZoneRule(rule) != nil else {
             throw Self.invalid(
                 ServiceLabel.zone,
@@ -108,7 +110,7 @@ extension SpecReview {
         guard isValid, (1...64).contains(names.count) else {
             throw Self.invalid(
                 ServiceLabel.after,
-                "it is not a list of services",
+                "it is not a list of up to 64 services",
                 example: "db,migrate"
             )
         }
@@ -142,7 +144,7 @@ extension SpecReview {
             }
             guard !named.isEmpty else { throw invalid("it names no published port of the service") }
             guard PortLimit.blocks(in: entry.value) != nil else {
-                throw invalid("it is not a list of addresses and subnets")
+                throw invalid("it is not a list of up to 64 addresses and subnets")
             }
             if named.contains(where: { $0.mode == .host }),
                 spec.attachments.contains(where: { network(of: $0)?.spec.isOverlay == false })
@@ -164,7 +166,7 @@ extension SpecReview {
             || Spelling.nearest(to: stem, among: ["waggle.publish"]) != nil
     }
 
-    /// Warnings about labels that begin with `waggle.` and have no effect.
+    /// Warnings about labels that look like Waggle's and have no effect.
     func unknownLabels(in spec: ServiceSpec) -> [String] {
         let own = spec.annotations.labels
         let hidden = [ServiceLabel.zoneRule, ServiceLabel.taskDevices]
@@ -197,7 +199,12 @@ extension SpecReview {
 
 extension Labels {
     fileprivate func unknown(besides known: [String]) -> [String] {
-        entries.map(\.key).filter { $0.hasPrefix("waggle.") && !known.contains($0) }
+        entries.map(\.key).filter { key in
+            let isMeant =
+                key.hasPrefix("waggle.") || known.contains(key.lowercased())
+                || key.count < 32 && Spelling.nearest(to: key, among: known) != nil
+            return isMeant && !known.contains(key)
+        }
     }
 }
 
