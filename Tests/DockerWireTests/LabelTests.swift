@@ -118,6 +118,8 @@ struct LabelTests {
         for data in ["Mg==", "Mw==", "NA==", "NQ=="] {
             #expect(try change(data, ["waggle.update": "rolling"], in: &swarm).status == 200)
         }
+        #expect(try change("", ["waggle.update": "rolling"], in: &swarm).status == 400)
+        #expect(try change("", ["waggle.update": "rolling", "a": "b"], in: &swarm).status == 200)
         #expect(swarm.state.allServices.map(\.specVersion) == before)
         #expect(
             try swarm.send("GET", "/configs").json?.arrayValue?.map { $0["Spec"]?["Data"] } == [

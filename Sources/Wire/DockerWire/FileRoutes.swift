@@ -86,6 +86,12 @@ struct FileRoutes {
             old.annotations.labels[FileRevisions.currentLabel]
         let (content, known) = (wanted.content, state.current(old))
         var commands: [Command] = []
+        // `docker` omits the data of an empty file; a change of labels is the other reason to.
+        if content.data.isEmpty, annotations.labels[FileRevisions.updateLabel] != nil,
+            annotations == old.annotations, content.templating == known.content.templating
+        {
+            try state.checkContent(of: wanted)
+        }
         // Reading a secret does not return its data, so an update may omit it.
         if content.templating != known.content.templating
             || !content.data.isEmpty && content.data != known.content.data
