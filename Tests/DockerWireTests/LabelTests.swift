@@ -62,6 +62,30 @@ struct LabelTests {
         #expect(kept?["waggle.schedule"] == stored && kept?["note"] == "'a'")
     }
 
+    @Test("a wrong policy for volumes is refused, and start-first on a volume gets a warning")
+    func volumes() throws {
+        var swarm = try testSwarm(nodes: ["a"])
+        #expect(
+            try create("db", ["waggle.volumes": "pin"], in: &swarm).hasSuffix(
+                "for example waggle.volumes=pinned"
+            )
+        )
+        let mounts = JSONMember(
+            "Mounts",
+            [["Type": "volume", "Source": "data", "Target": "/data"]]
+        )
+        let body = serviceBody(
+            "db",
+            container: [mounts],
+            others: [JSONMember("UpdateConfig", ["Order": "start-first"])]
+        )
+        #expect(
+            "\(try swarm.send("POST", "/services/create", body).json ?? .null)".contains(
+                "both use data"
+            )
+        )
+    }
+
     @Test("a port is not limited while a node is older")
     func older() throws {
         var swarm = try testSwarm()

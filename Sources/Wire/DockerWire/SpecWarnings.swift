@@ -105,9 +105,16 @@ extension SpecReview {
                 "\($0.name) has no effect: \($0.why)"
             }
             + directories.map(SocketMounts.warning) + ignoredOptions(in: spec)
-            + unknownLabels(in: spec)
+            + unknownLabels(in: spec) + sharedVolumes(in: spec)
         var seen: Set<String> = []
         return all.isEmpty ? .null : .strings(all.filter { seen.insert($0).inserted }.prefix(20))
+    }
+
+    private func sharedVolumes(in spec: ServiceSpec) -> [String] {
+        guard spec.update?.order == .startFirst else { return [] }
+        return LocalMounts(spec).kept.map {
+            "with start-first, the old and the new task both use \($0.prefix(64)); a database needs stop-first"
+        }
     }
 
     private func ignored(in spec: ServiceSpec) -> [Ignored] {
