@@ -4,8 +4,8 @@ import LinuxSystem
 struct HostWatch: Sendable {
     /// `NFNLGRP_NFTABLES`; iptables-nft shows there too, iptables-legacy nowhere.
     private static let filterGroups: [UInt32] = [7]
-    /// `RTNLGRP_IPV4_IFADDR` and `RTNLGRP_IPV4_NETCONF`.
-    private static let routeGroups: [UInt32] = [5, 24]
+    /// `RTNLGRP_IPV4_IFADDR`, `RTNLGRP_IPV6_IFADDR` and `RTNLGRP_IPV4_NETCONF`.
+    private static let routeGroups: [UInt32] = [5, 9, 24]
     private static let newAddress: UInt16 = 20
     private static let newSettings: UInt16 = 80
     /// The last type of message about tables, chains and rules; later ones are about sets.
@@ -59,9 +59,16 @@ struct HostWatch: Sendable {
             || ["filter", "firewalld"].contains(table) && message.kind & 0xff <= deleteRule
     }
 
+    /// Each new interface gets such an address, and no port answers there.
+    private static func isLinkLocal(_ message: NetlinkPart) -> Bool {
+        NetlinkPart.attributes(in: message.bytes.dropFirst(4)).contains {
+            $0.kind == 1 && $0.bytes.starts(with: [0xfe, 0x80])
+        }
+    }
+
     /// A change of forwarding has only an index and that value; a new interface has all values.
     private static func concernsForwarding(_ message: NetlinkPart) -> Bool {
-        message.kind == newAddress
+        message.kind == newAddress && !isLinkLocal(message)
             || message.kind == newSettings
                 && NetlinkPart.attributes(in: message.bytes).map(\.kind) == [1, 2]
     }

@@ -19,6 +19,15 @@ eventually "the limited port answers on loopback" at 2 curl -fs 127.0.0.1:5432/h
 check "also over IPv6" at 1 curl -fs '[::1]:5432/hostname'
 for n in 1 2; do check "node$n refuses it elsewhere" refuses "connect" get "http://192.0.2.$n:5432/hostname"; done
 
+check "a UDP port is published" docker service create -q --update-monitor 100ms --no-resolve-image --name echo \
+    -p 7000:7/udp --stop-signal KILL box:1 sleep 9999
+for n in 1 2; do
+    # Twice, since the check of every minute finds it too.
+    at 1 ip address add "2001:db8::$n/64" dev eth0 nodad
+    check "it opens at a new IPv6 address" at 1 timeout 10 sh -c "until ss -lun | grep -F '::$n]:7000' | grep db8; do sleep 0.1; done"
+done
+check "it is removed" docker service rm echo
+
 # Exec on any node
 id=$(on 2 ps -q --no-trunc --filter name=shop_web)
 for name in shop_web.1 "$(on 2 ps --format '{{.Names}}' --filter name=shop_web)" "${id:0:12}"; do
