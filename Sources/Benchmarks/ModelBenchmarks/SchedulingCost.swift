@@ -31,6 +31,32 @@ struct SchedulingCost {
         whole(nodes: 1_000, tasks: 100_000, perService: 1, goal: "<= 300")
         whole(nodes: 100_000, tasks: 1_000_000, perService: 1_000, goal: "<= 10,000")
         death()
+        homes()
+    }
+
+    /// Places the same slots twice, and compares the second time with and without volumes.
+    private static func homes() {
+        let times = [false, true, false, true, false, true].map { hasVolume in
+            var cost = SchedulingCost(nodes: 1_000)
+            let manager: NodeID = cost.ids.next()
+            cost.apply([
+                .createNode(manager, NodeSpec(), Certificate(), .manager),
+                .setManager(manager, ManagerStatus(raftID: RaftID(1), address: "m:2377")),
+                .raiseRules(.homes),
+            ])
+            for _ in 0..<100 { cost.makeService(hasVolume: hasVolume) }
+            for service in cost.services { cost.order(1_000, of: service) }
+            cost.settle()
+            cost.runAndDeleteTasks()
+            precondition(cost.store.state.homes.all.count == (hasVolume ? 100_000 : 0))
+            cost.spent = Spent()
+            for service in cost.services { cost.order(1_000, of: service) }
+            cost.settle()
+            return cost.spent.all
+        }
+        let (plain, homes) = (min(times[0], times[2], times[4]), min(times[1], times[3], times[5]))
+        report("100,000 tasks without homes", milliseconds(plain), "ms")
+        report("  with homes", homes * 100 / plain, "%", goal: "<= 120")
     }
 
     /// Fills an empty cluster, and then adds single tasks.
@@ -101,16 +127,31 @@ struct SchedulingCost {
         }
     }
 
-    private mutating func makeService() {
+    private mutating func makeService(hasVolume: Bool = false) {
         var spec = ServiceSpec()
         spec.annotations = Annotations(name: "service-\(services.count)")
         var container = ContainerSpec()
         container.image = "registry.example/app:1"
+        var mount = Mount()
+        (mount.kind, mount.source, mount.target) = (.volume, "data-\(services.count)", "/data")
+        if hasVolume { container.mounts = [mount] }
         spec.task.runtime = .container(container)
         spec.mode = .replicated(replicas: 1)
         let id: ServiceID = ids.next()
         services.append(id)
         apply([.createService(id, spec)])
+    }
+
+    private mutating func runAndDeleteTasks() {
+        for service in services {
+            let tasks = store.state.tasks(of: service)
+            for state in [TaskState.running, .complete] {
+                apply(tasks.map { .report($0.id, $0.node ?? .none, TaskStatus(state: state)) })
+                turn()
+            }
+            apply(tasks.map { .removeTask($0.id) })
+            turn()
+        }
     }
 
     /// Queues tasks, which are created with others in one entry.
