@@ -29,6 +29,7 @@ package struct TaskLog {
     private var bytes: [UInt8] = []
     private var lastRead = Moment.zero
     private var isBusy = false
+    private var isTrickling = false
 
     init(_ engine: EngineClient, _ task: SwarmTask, _ query: LogQuery) async throws(EngineFault) {
         let id = task.status.container?.id ?? ""
@@ -82,6 +83,8 @@ package struct TaskLog {
             // Only a cancellation ends the sleep early, and the next read with it.
             try? await Task.sleep(for: .nanoseconds(Int64(rest)))
         }
+        // The engine writes line by line, and each batch wakes threads on two nodes.
+        if isTrickling { try? await Task.sleep(for: .milliseconds(1)) }
         let part: [UInt8]?
         do {
             part = try await call.next()
@@ -92,6 +95,7 @@ package struct TaskLog {
         isBusy =
             follows && part?.count ?? 0 < Self.pauseBytesMax
             && now < lastRead.advanced(milliseconds: 2 * Self.pauseMilliseconds)
+        isTrickling = !follows && part?.count ?? 0 < Self.pauseBytesMax
         lastRead = now
         return part
     }
