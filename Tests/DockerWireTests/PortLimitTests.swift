@@ -1,5 +1,6 @@
 import Base
 import ClusterWire
+import Foundation
 import ModelSwarm
 import Names
 import Testing
@@ -132,6 +133,14 @@ struct PortLimitTests {
             try world.apply(.assign(task.id, world.node, []))
         }
         #expect(world.checks > 100)
+    }
+
+    @Test("a worker's file keeps the limit of a task whose service has dropped the port")
+    func stored() throws {
+        let file = URL(filePath: #filePath).appending(path: "../../../fixtures/state/13/tasks")
+            .standardized
+        let limits = try Assignment(storedBytes: Array(try Data(contentsOf: file))).hostLimits
+        #expect(limits.map { "\($0.port.published) \($0.blocks)" } == ["5432 [127.0.0.1/32]"])
     }
 
     @Test("the mesh takes over a port from a container that has ended, before its interface goes")
