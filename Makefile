@@ -102,7 +102,7 @@ test-machine: deb ## install the package on Debian 13 guests and run SCENARIOS t
 	@.ci/tools
 	@Tests/Scripts/machine/run .build-deb/waggle_*.deb $(SCENARIOS)
 
-test-stacks: build ## run Traefik, nginx, etcd, dnsmasq, Prometheus, Compose, docker-py's tests and a browser on two nodes; as root
+test-stacks: build ## run Traefik, nginx, etcd, dnsmasq, Prometheus, PostgreSQL, Compose, docker-py's tests and a browser on two nodes; as root
 	@.ci/install peers stacks
 	@.ci/tools
 	@Tests/Scripts/stacks/run $(RELEASE) $(SCENARIOS)

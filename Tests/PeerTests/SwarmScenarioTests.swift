@@ -30,8 +30,8 @@ struct SwarmScenarioTests {
         }
     }
 
-@Test("a volume moves whole, or not at all")
-func volumes() async throws { try await run("volumes") }
+    @Test("a volume moves whole, or not at all")
+    func volumes() async throws { try await run("volumes") }
 
     @Test("doctor names each planted fault and no other")
     func doctor() async throws { try await run("doctor") }

@@ -5,7 +5,7 @@ services:
       - sh
       - -c
       - |
-        cd /usr/lib/postgresql/*/bin && chown nobody /data
+        cd /usr/lib/postgresql/*/bin && chown nobody /data /tmp
         [ -e /data/PG_VERSION ] || su -s /bin/sh nobody -c './initdb -U postgres -A trust /data'
         exec start-stop-daemon -S -c nobody -x "$$PWD/postgres" -- -D /data -k /tmp
     stop_signal: SIGINT
