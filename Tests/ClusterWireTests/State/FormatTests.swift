@@ -144,11 +144,11 @@ struct FormatTests {
             try StateReader.state(of: newer)
         }
         // A whole kind of object, and newer rules.
-        #expect(throws: WireFault.field(13, offset: snapshot.count)) {
-            try StateReader.state(of: snapshot.dropLast(2) + [13 << 3 | 2, 0])
+        #expect(throws: WireFault.field(14, offset: snapshot.count)) {
+            try StateReader.state(of: snapshot.dropLast(2) + [14 << 3 | 2, 0])
         }
         state = ClusterState(applied: Version(1), rules: RulesVersion(RulesVersion.newest.raw + 1))
-        #expect(throws: WireFault.version(2)) {
+        #expect(throws: WireFault.version(3)) {
             try StateReader.state(of: StateSnapshot.bytes(of: state))
         }
     }
