@@ -59,7 +59,9 @@ extension Assignment {
         var all: [NodePort: [CIDR]] = [:]
         // Unordered: the result is a dictionary.
         for (_, service) in services where !service.limits.isEmpty {
+            // Unordered: the result is a dictionary.
             for port in service.ports where port.mode == .ingress {
+                // Unordered: a port has one limit.
                 if let limit = service.limits.first(where: { $0.port == port.published }) {
                     all[port.onNode] = limit.blocks
                 }
@@ -114,6 +116,7 @@ extension Assignment {
         for (_, service) in services {
             let own = service.virtualIPs.first { $0.network == ingress.id }
             guard case .v4(let address) = own?.address.address else { continue }
+            // Unordered: the result is a dictionary.
             for port in service.ports where port.mode == .ingress {
                 all[port.onNode] = known[address] ?? []
             }

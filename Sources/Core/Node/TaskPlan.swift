@@ -79,9 +79,11 @@ package struct TaskPlan: Sendable {
     /// The ports that lead to this task alone; the node chooses a number for those without one.
     package var hostPorts: [PortConfig] {
         if isClosed || engineNetworks == .routed { return [] }
+        // Unordered: only a plan's ports are; these are an array.
         return task.template.value.endpoint.ports.filter { $0.mode == .host }
             .map { port in
                 // An earlier attempt may have told managers of its choice.
+                // Unordered: only a plan's ports are; these are an array.
                 let known = task.status.ports.first {
                     $0.target == port.target && $0.transport == port.transport
                 }

@@ -342,6 +342,7 @@ package struct OverlayPlan: Sendable {
     private var hasPortsOfLeftovers: Bool {
         guard case .loaded(.ports(let old))? = view.rules[.ports] else { return false }
         let kept = Set(layout.containers.compactMap { $0.1.last?.mark.address.address })
+        // Unordered: they are compared as a set.
         return !kept.isSuperset(of: old.targets.values.map(\.address))
     }
 

@@ -104,6 +104,7 @@ extension OverlayLayout {
             let isMesh = container.id == .mesh
             let ports =
                 isMesh
+                // Unordered: the result is a dictionary.
                 ? tables.ports.keys.map { ($0, $0.number) } : container.hostPorts.map { ($0, $1) }
             // The mesh takes a port over as soon as its container has ended.
             let rank = container.hasEnded ? -2 : isMesh ? -1 : container.portClaim?.rank ?? 0

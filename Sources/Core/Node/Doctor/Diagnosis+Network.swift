@@ -119,6 +119,7 @@ extension Diagnosis {
         let apart = silent.filter {
             silent.contains($0.reversed) && reached.isSuperset(of: [$0.from, $0.to])
         }
+        // Unordered: `grouped` sorts them.
         for (place, others) in grouped(Array(apart)) {
             add(
                 place,
