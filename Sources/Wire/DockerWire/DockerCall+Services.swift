@@ -100,18 +100,9 @@ extension DockerCall {
         }
         try checkTasks(spec, after: old.spec)
         try review.checkTemplates(spec, after: old.spec)
-        let kept = try keptRegistryAuth(of: old)
+        let kept = try request.keptRegistryAuth(of: old)
         spec.setRegistryAuth(request.registryAuth ?? kept)
         return .propose([.updateService(old.id, version, spec)]) { Self.reply($0, or: updated) }
-    }
-
-    /// The credentials that an update without new ones continues with.
-    private func keptRegistryAuth(of service: Service) throws(DockerFault) -> String? {
-        switch request.parameter("registryAuthFrom") ?? "" {
-        case "", "spec": return service.spec.task.container?.registryAuth
-        case "previous-spec": return service.previousSpec?.task.container?.registryAuth
-        default: throw DockerFault(500, "unsupported registryAuthFrom value")
-        }
     }
 
     /// Reads a spec, refuses what cannot be carried out, and replaces names of networks by ids.
@@ -141,6 +132,17 @@ extension DockerCall {
             )
         }
         throw .missing("network", target)
+    }
+}
+
+extension DockerRequest {
+    /// The credentials that an update without new ones continues with.
+    fileprivate func keptRegistryAuth(of service: Service) throws(DockerFault) -> String? {
+        switch parameter("registryAuthFrom") ?? "" {
+        case "", "spec": return service.spec.task.container?.registryAuth
+        case "previous-spec": return service.previousSpec?.task.container?.registryAuth
+        default: throw DockerFault(500, "unsupported registryAuthFrom value")
+        }
     }
 }
 
