@@ -240,7 +240,7 @@ let package = Package(
                 "JSONWire", "Containers", "Gossip", "GossipWire", "GossipNode", "ClusterWire",
                 "Agent", "ClusterPort", "DataPlane", "DockerWire", "HTTPClient", "Journal",
                 "JournalWire", "Manager", "OpenSSL", "Overlay", "Raft", "RaftNode", "SwarmCore",
-                "Configuration", "Gate", "Node", "NodeStore", "Routes", "Waiting", logging,
+                "Configuration", "Node", "NodeStore", "Routes", "Waiting", logging,
                 unixSignals,
             ],
             path: "Sources/Run/Daemon",

@@ -2,7 +2,6 @@ import Agent
 import Base
 import DataPlane
 import DockerWire
-import Gate
 import Gossip
 import JSONWire
 import LinuxSystem
@@ -190,7 +189,7 @@ final class TaskConnections: Sendable {
         isClosed: Bool,
         _ engine: EngineClient
     ) async throws -> Bool {
-        guard let plan = plan(task), isClosed || Gate.progress(of: pid) == .waiting else {
+        guard let plan = plan(task), isClosed || gates.isWaiting(pid) else {
             return false
         }
         if !task.isAttachment {

@@ -28,6 +28,9 @@ package final class Gates: Sendable {
         names = NameFolders(path: stateDirectory + "/hosts")
     }
 
+    /// Whether a container's first process waits at its gate.
+    package func isWaiting(_ pid: Int32) -> Bool { Gate.progress(of: pid) == .waiting }
+
     /// Returns the body of `containers/create` with the gate, and writes the files that it mounts.
     package func add(
         to body: JSONValue,
