@@ -81,7 +81,9 @@ struct NewSpecTests {
                 spec.editContainer { $0.registryAuth = "new" }
             }
         }
-        #expect(try cluster.nodes(web, after: 1).count == 1)
+        // The agents report one state in each step.
+        try cluster.run(for: .seconds(1), step: .milliseconds(50))
+        #expect(try cluster.nodes(web, after: 0).count == 1)
     }
 
     @Test("a health check's start period extends the limit of an update")
