@@ -224,10 +224,15 @@ package struct ClusterChecks: Sendable {
             LocalMounts(service.spec).kept.isEmpty
         else { return nil }
         var counts: [NodeID: Int] = [:]
+        let successors = placed.compactMap { state.task($0.task) }.filter {
+            $0.service == service.id && $0.cause == .updated
+        }
         for task in state.tasks(of: service.id) {
             // Stopping tasks may count or not, and the scheduler avoids nodes on which tasks
             // failed often.
             if task.desired != .running || !task.isLive { return nil }
+            // A start-first update spreads its new tasks; those that they replace do not count.
+            if successors.contains(where: { $0.slot == task.slot && $0.id != task.id }) { continue }
             if let node = task.node { counts[node, default: 0] += 1 }
         }
         return counts
