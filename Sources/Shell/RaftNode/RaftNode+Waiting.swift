@@ -9,20 +9,24 @@ extension RaftNode {
     /// Proposes an entry again and again, until it is applied or the time is over.
     ///
     /// `entry` is called for each attempt. Its command has to take effect once however often it is
-    /// applied. Throws: what `entry` throws, and the `RaftNodeError` of the last attempt.
+    /// applied. Throws: what `entry` throws, and the `RaftNodeError` of the last attempt; `unknown`
+    /// if the time is over and an earlier attempt may still be applied.
     package func propose(
         withinMilliseconds limit: UInt64,
         _ entry: () throws -> [UInt8]
     ) async throws -> [UInt8] {
         let deadline = Clock.now().advanced(milliseconds: limit)
+        var mayBeApplied = false
         while true {
             let bytes = try entry()
             let result = await withCheckedContinuation { continuation in
                 propose(bytes) { continuation.resume(returning: $0) }
             }
-            guard case .failure(let error) = result, error.isPassing, Clock.now() < deadline else {
+            guard case .failure(let error) = result, error.isPassing else {
                 return try result.get()
             }
+            mayBeApplied = mayBeApplied || error == .unknown
+            guard Clock.now() < deadline else { throw mayBeApplied ? RaftNodeError.unknown : error }
             // A new leader needs some round trips; a cancellation ends the attempts.
             try await Task.sleep(for: Self.pause)
         }

@@ -23,7 +23,10 @@ extension SwarmManager: LocalManager {
         } catch RaftNodeError.refused(.noStorage) {
             throw DockerFault(507, "the leader's disk is full; free space in its state directory")
         } catch {
-            throw faultWithoutLeader
+            // An attempt may still be applied, so the answer must not read as a refusal.
+            let (fault, disk) = (DockerFault.noLeader, refusal(from: .exhausted))
+            throw disk.map { DockerFault(fault.status, "\(fault.message) Also, \($0.message)") }
+                ?? fault
         }
     }
 }
