@@ -49,7 +49,12 @@ check "inspect has its address" prints '^10\.' docker inspect -f '{{.NetworkSett
 check "logs answer" eval 'docker exec shop_web.1 sh -c "echo hello > /proc/1/fd/1" && prints hello docker logs shop_web.1'
 check "both sides have logged it" eval "grep 'request for a task.*shop_web' $work/1/log && grep 'request of a manager.*manager=node1' $work/2/log"
 check "other commands stay local" refuses 'No such container' docker kill shop_web.1
-check "a worker cannot ask" refuses 'No such container' on 2 exec shop_web.1 true
+check "a worker finds its own task" prints '^first key' on 2 exec shop_web.1 cat /www/key
+check "a task starts on the manager" docker service create -q --update-monitor 100ms --no-resolve-image --name near \
+    --constraint node.role==manager --stop-signal KILL box:1 sleep 9999
+check "which the manager reaches" docker exec near.1 busybox true
+check "a worker cannot ask" refuses 'No such container' on 2 exec near.1 busybox true
+check "that service is removed" docker service rm near
 check "a local container of that name wins" eval 'docker run -d --name shop_web.1 --hostname local --stop-signal KILL box:1 sleep 99 &&
     prints ^local$ docker exec shop_web.1 hostname && docker rm -f shop_web.1'
 
