@@ -414,20 +414,27 @@ static int unmount_deleted_socket(int descriptors, int root, const char *target)
     return result;
 }
 
+// glibc has these calls, and their types, only since 2.36; the values are those of linux/mount.h,
+// which cannot be included beside every version of sys/mount.h.
+enum { TREE_CLONE = 1, ATTRIBUTE_READ_ONLY = 1, MOVE_FROM_EMPTY_PATH = 4 };
+struct mount_attributes {
+    uint64_t set, clear, propagation, user_namespace;
+};
+
 int waggle_replace_socket_mount(const char *source, int namespace, int root, const char *target,
                                 int is_read_only) {
     int descriptors = open("/proc/self/fd", O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (descriptors < 0) return -errno;
-    struct mount_attr attributes = {
-        .attr_set = is_read_only ? MOUNT_ATTR_RDONLY : 0,
+    struct mount_attributes attributes = {
+        .set = is_read_only ? ATTRIBUTE_READ_ONLY : 0,
         .propagation = MS_PRIVATE,
     };
-    int tree = open_tree(AT_FDCWD, source, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+    int tree = (int)syscall(SYS_open_tree, AT_FDCWD, source, TREE_CLONE | O_CLOEXEC);
     int is_inside = tree >= 0
-        && mount_setattr(tree, "", AT_EMPTY_PATH, &attributes, sizeof attributes) == 0
+        && syscall(SYS_mount_setattr, tree, "", AT_EMPTY_PATH, &attributes, sizeof attributes) == 0
         && unshare(CLONE_FS) == 0 && setns(namespace, CLONE_NEWNS) == 0;
     int result = is_inside ? unmount_deleted_socket(descriptors, root, target) : -errno;
-    if (result == 0 && move_mount(tree, "", root, target, MOVE_MOUNT_F_EMPTY_PATH) != 0) {
+    if (result == 0 && syscall(SYS_move_mount, tree, "", root, target, MOVE_FROM_EMPTY_PATH) != 0) {
         result = -errno;
     }
     if (tree >= 0) close(tree);
@@ -605,3 +612,10 @@ void waggle_spawn_close_others(void *actions) {
 }
 
 void waggle_heap_trim(void) { malloc_trim(0); }
+
+// The Swift runtime inside the release executable refers to this function, and the linker would
+// bind it to the version of glibc 2.35. The squares of two floats cannot overflow a double.
+__attribute__((visibility("hidden"))) float hypotf(float x, float y) {
+    if (__builtin_isinf(x) || __builtin_isinf(y)) return __builtin_inff();
+    return (float)__builtin_sqrt((double)x * x + (double)y * y);
+}
