@@ -484,7 +484,7 @@ if extras.contains("benchmarks") {
             ["Base", "Gossip", "GossipNode", "GossipWire", "LinuxSystem", "OpenSSL"]
         ),
         benchmark("Journal", ["Base", "Journal", "JournalWire", "LinuxSystem"]),
-        benchmark("Model", ["Base", "ClusterWire", "SwarmCore"]),
+        benchmark("Model", ["Base", "ClusterWire", "Raft", "SwarmCore"]),
         .executableTarget(name: "CTalk", path: "Sources/Benchmarks/CTalk"),
         benchmark("Overlay", ["Base", "CTalk", "DataPlane", "Harness", "Overlay"]),
         benchmark(

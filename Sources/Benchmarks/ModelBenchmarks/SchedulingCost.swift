@@ -1,4 +1,5 @@
 import Base
+import Raft
 import SwarmCore
 
 /// The cost of scheduling: in the scheduler, and in the state where tasks are created and
