@@ -24,6 +24,33 @@ struct TemplateTests {
     ])
     func results(text: String, result: String) throws { #expect(try expand(text) == result) }
 
+    @Test(
+        "printf writes what Go's does",
+        arguments: [
+            (#""%.0f %.0f %.1f %.2f %.0f" 2.5 3.5 0.25 2.675 0.4"#, "2 4 0.2 2.67 0"),
+            (
+                #""%e %.2E %.0e %10.3f" 1234.5678 0.00012 95.0 -9.9996"#,
+                "1.234568e+03 1.20E-04 1e+02    -10.000"
+            ),
+            (
+                #""%g %g %g %.3g %.3g %G" 1234567.0 100000.0 0.00001 1234.5 1.5 1e-10"#,
+                "1.234567e+06 100000 1e-05 1.23e+03 1.5 1E-10"
+            ),
+            (
+                #""%f %v %v %.12f" 1e15 1e21 0.1 0.1"#,
+                "1000000000000000.000000 1e+21 0.1 0.100000000000"
+            ),
+            (#""%*d|%-*d|%*d|%.*f" 4 1 3 2 -3 5 1 2.25"#, "   1|2  |5  |2.2"),
+            (#""%*d|%[2]*[1]d" "x" 3"#, "%!(BADWIDTH)3|%!d(string=  x)"),
+            (#""%+v %#v %+d" 1 "a" 2"#, #"1 "a" +2"#),
+            (#""%q %[1]s" .Service.Labels"#, #"map["a":"1" "b":"2"] map[a:1 b:2]"#),
+            (#""%#v" .Service.Labels"#, #"map[string]string{"a":"1", "b":"2"}"#),
+        ]
+    )
+    func printing(arguments: String, result: String) throws {
+        #expect(try expand("{{printf \(arguments)}}") == result)
+    }
+
     @Test(arguments: [
         ("{{.Task.Slott}}", "can't evaluate field Slott; there are ID, Name, Slot"),
         ("{{.Service.Labels.c}}", #"map has no entry for key "c""#),

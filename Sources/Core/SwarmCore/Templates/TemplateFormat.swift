@@ -28,12 +28,38 @@ struct TemplateFormat {
                 out.append(byte)
                 continue
             }
-            let directive = TemplateFormat(&rest)
-            if rest.first == UInt8(ascii: "[") {
+            var directive = TemplateFormat()
+            while let flag = rest.first, "+-# 0".utf8.contains(flag) {
+                directive.flags.append(Unicode.Scalar(rest.removeFirst()))
+            }
+            func reorder() {
+                guard rest.first == UInt8(ascii: "[") else { return }
                 rest.removeFirst()
                 (next, isReordered) = (Self.number(&rest) - 1, true)
                 rest = rest.dropFirst()
             }
+            /// Digits, or `*` for the next value.
+            func size(_ fault: String) -> Int? {
+                reorder()
+                guard rest.first == UInt8(ascii: "*") else { return Self.number(&rest) }
+                rest.removeFirst()
+                defer { if values.indices.contains(next) { next += 1 } }
+                if values.indices.contains(next), case .int(let size) = values[next],
+                    size.magnitude <= TemplateExpander.bytesMax, size >= 0 || fault == "WIDTH"
+                {
+                    return Int(size)
+                }
+                out += "%!(BAD\(fault))".utf8
+                return nil
+            }
+            let width = size("WIDTH") ?? 0
+            directive.width = abs(width)
+            if width < 0 { directive.flags.append("-") }
+            if rest.first == UInt8(ascii: ".") {
+                rest.removeFirst()
+                directive.precision = size("PREC")
+            }
+            reorder()
             guard let verb = rest.popFirst().map({ Unicode.Scalar($0) }) else {
                 return out + "%!(NOVERB)".utf8
             }
@@ -51,16 +77,6 @@ struct TemplateFormat {
         return out + "%!(EXTRA ".utf8 + extra.joined(separator: ", ".utf8) + ")".utf8
     }
 
-    private init(_ rest: inout ArraySlice<UInt8>) {
-        while let flag = rest.first, "+-# 0".utf8.contains(flag) {
-            flags.append(Unicode.Scalar(rest.removeFirst()))
-        }
-        width = Self.number(&rest)
-        guard rest.first == UInt8(ascii: ".") else { return }
-        rest.removeFirst()
-        precision = Self.number(&rest)
-    }
-
     /// Stops growing where a result would be too long anyway.
     private static func number(_ rest: inout ArraySlice<UInt8>) -> Int {
         var number = 0
@@ -72,7 +88,16 @@ struct TemplateFormat {
 
     private func text(_ value: TemplateValue, _ verb: Unicode.Scalar) -> [UInt8] {
         switch (value, verb) {
-        case (_, "T"): return padded(Array(value.type.utf8))
+        case (_, "T"): return padded(Array(value.sourceType.utf8))
+        case (.map(let members), _), (.object(let members), _):
+            return text(members, of: value, verb)
+        case (.string(let bytes), "v") where flags.contains("#"):
+            return padded(Self.quoted(cut(bytes)))
+        // With `v`, these flags ask for names.
+        case (_, "v") where flags.contains("+") || flags.contains("#"):
+            var plain = self
+            plain.flags.removeAll { $0 == "+" || $0 == "#" }
+            return plain.text(value, verb)
         case (.string(let bytes), "s"), (.string(let bytes), "v"): return padded(cut(bytes))
         case (.string(let bytes), "q"): return padded(Self.quoted(cut(bytes)))
         case (.string(let bytes), "x"), (.string(let bytes), "X"):
@@ -88,15 +113,52 @@ struct TemplateFormat {
             let digits = String(number.magnitude, radix: radix, uppercase: verb == "X")
             let mark = flags.contains("#") && radix != 10 ? radix == 8 ? "0" : "0\(verb)" : ""
             return signed(Self.zeros(digits, precision ?? 0), mark, isNegative: number < 0)
-        case (.float(let number), "f") where abs(number) < 1e9 && precision ?? 6 <= 9:
-            let places = precision ?? 6
-            let scale = (0..<places).reduce(UInt64(1)) { scale, _ in scale * 10 }
-            let scaled = UInt64(abs(number) * Double(scale) + 0.5)
-            let fraction = places == 0 ? "" : "." + Self.zeros("\(scaled % scale)", places)
-            return signed("\(scaled / scale)\(fraction)", "", isNegative: number < 0)
-        case (_, "v"), (.bool, "t"), (.float, "g"), (.map, "s"), (.object, "s"):
-            return padded(value.bytes)
+        case (.float(let number), _)
+        where number.isFinite && "vfFeEgG".unicodeScalars.contains(verb):
+            let digits = Self.text(number, verb, precision)
+            return signed(
+                "EG".unicodeScalars.contains(verb) ? digits.uppercased() : digits,
+                "",
+                isNegative: number < 0
+            )
+        case (_, "v"), (.bool, "t"): return padded(value.bytes)
         default: return Array("%!\(verb)(\(value.type)=".utf8) + text(value, "v") + ")".utf8
+        }
+    }
+
+    /// The directive applies to each key and value.
+    private func text(
+        _ members: [TemplateValue.Member],
+        of whole: TemplateValue,
+        _ verb: Unicode.Scalar
+    ) -> [UInt8] {
+        let (isSource, isMap) = (verb == "v" && flags.contains("#"), whole.type != "struct")
+        let hasNames = isSource || verb == "v" && flags.contains("+")
+        var parts: [UInt8] = []
+        for (place, member) in members.enumerated() where parts.count <= TemplateExpander.bytesMax {
+            if place > 0 { parts += (isSource ? ", " : " ").utf8 }
+            if isMap || hasNames {
+                parts +=
+                    (isMap ? text(TemplateValue(member.name), verb) : Array(member.name.utf8))
+                    + ":".utf8
+            }
+            parts += text(member.value, verb)
+        }
+        let (open, close) =
+            isSource ? (whole.sourceType + "{", "}") : isMap ? ("map[", "]") : ("{", "}")
+        return open.utf8 + parts + close.utf8
+    }
+
+    private static func text(_ number: Double, _ verb: Unicode.Scalar, _ precision: Int?) -> String
+    {
+        switch (verb, precision) {
+        case ("f", _), ("F", _): return DecimalDigits(number).fixed(places: precision ?? 6)
+        case ("e", _), ("E", _): return DecimalDigits(number).exponential(places: precision ?? 6)
+        case (_, nil): return DecimalDigits(shortest: number).general(limit: verb == "v" ? 21 : 6)
+        case (_, let count?):
+            let new = DecimalDigits(number).rounded(to: max(count, 1))
+            let isShort = count > new.digits.count && new.digits.count >= new.point
+            return new.general(limit: max(isShort ? new.digits.count : count, 1))
         }
     }
 
@@ -135,5 +197,19 @@ struct TemplateFormat {
             }
         }
         return [34] + inside + [34]
+    }
+}
+
+extension TemplateValue {
+    /// Its type as `%T` and `%#v` write it.
+    fileprivate var sourceType: String {
+        guard case .object(let members) = self else { return type }
+        return switch members.first?.name {
+        case "Service": "template.Context"
+        case "Architecture": "template.Platform"
+        default:
+            "struct { "
+                + members.map { "\($0.name) \($0.value.sourceType)" }.joined(separator: "; ") + " }"
+        }
     }
 }
