@@ -25,6 +25,37 @@ struct ScheduleTests {
     }
 
     @Test(
+        "a zone's changes count that its rule does not have",
+        .enabled(
+            if: FileManager.default.fileExists(atPath: "/usr/share/zoneinfo/Africa/Casablanca")
+        )
+    )
+    func changes() throws {
+        func zone(_ name: String) throws -> TimeZoneRule {
+            let file = [UInt8](try Data(contentsOf: URL(filePath: "/usr/share/zoneinfo/\(name)")))
+            let last = String(decoding: file.split(separator: 0x0a).last ?? [], as: UTF8.self)
+            var rule = try #require(TimeZoneRule(last))
+            for count in stride(from: 0, to: file.count, by: 97) {
+                _ = ZoneChanges(file: Array(file[..<count]), beside: rule)
+            }
+            rule.exceptions = ZoneChanges("\(ZoneChanges(file: file, beside: rule))")
+            return rule
+        }
+        #expect("\(try zone("Europe/Berlin").exceptions)" == "")
+        // In 2026, Morocco is at UTC from February 15 to March 22, and an hour ahead before and after.
+        for (day, hour) in [("02-01", 11), ("03-01", 12), ("04-01", 11)] {
+            let start = Int64(
+                try Date("2026-\(day)T00:00:00Z", strategy: .iso8601).timeIntervalSince1970
+            )
+            let next = try Schedule("0 12 * * *").next(
+                after: .zero.advanced(by: start),
+                in: zone("Africa/Casablanca")
+            )
+            #expect(next == .zero.advanced(by: start + Int64(hour) * 3_600))
+        }
+    }
+
+    @Test(
         "the next starts are those of cron, also when summer time begins and ends",
         arguments: [
             ("@daily", "2027-12-30T12:00", "UTC0", "12-31T00:00 01-01T00:00"),

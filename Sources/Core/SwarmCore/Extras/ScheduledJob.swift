@@ -24,7 +24,9 @@ package struct ScheduledJob {
         else { return nil }
         self.service = service
         self.schedule = schedule
-        zone = labels[ServiceLabel.zoneRule].flatMap { TimeZoneRule($0) } ?? .utc
+        var zone = labels[ServiceLabel.zoneRule].flatMap { TimeZoneRule($0) } ?? .utc
+        zone.exceptions = ZoneChanges(labels[ServiceLabel.zoneChanges] ?? "")
+        self.zone = zone
         let iteration = service.jobStatus?.iteration ?? .zero
         runs = state.sharedTasks(of: service.id).filter {
             $0.value.jobIteration?.raw ?? 0 >= Self.firstIteration

@@ -39,6 +39,9 @@ package struct TimeZoneRule: Hashable, Sendable {
     /// To summer time and back; empty without it.
     private var changes: [Change] = []
 
+    /// They count before the rule.
+    package var exceptions = ZoneChanges("")
+
     private init() {}
 
     package init?(_ text: String) {
@@ -73,11 +76,12 @@ package struct TimeZoneRule: Hashable, Sendable {
 
     /// All offsets that occur, in ascending order.
     var offsets: [Int64] {
-        standard == summer ? [standard] : [min(standard, summer), max(standard, summer)]
+        Set([standard, summer] + exceptions.offsets).sorted()
     }
 
     /// How many seconds the wall clock is ahead of UTC at a Unix time.
     func offset(at time: Int64) -> Int64 {
+        if let offset = exceptions.offset(at: time) { return offset }
         if changes.isEmpty { return standard }
         let year = CivilDate(days: max(time + standard, 0) / 86_400).year
         let (start, end) = (
