@@ -65,6 +65,9 @@ extension Balance {
     /// The kernel looks at all of them after each change, which is faster with a limit.
     private var size: Int { max(1 << 10, 2 * max(services.count, ports.count)) }
 
+    /// nft 1.0.2 takes no `numgen` in a key, so the number is kept in the first packet's priority.
+    ///
+    /// The kernel clears that when the packet leaves the namespace. The mark would choose a route.
     private func maps(
         key: String,
         type: String,
@@ -72,7 +75,8 @@ extension Balance {
     ) -> String {
         let draws = (1...capacity).map { count in
             "chain \(Self.chain(count)) {"
-                + " dnat ip to \(key) . numgen random mod \(count) map @backends; }\n"
+                + " meta priority set numgen random mod \(count)"
+                + " dnat ip to \(key) . meta priority map @backends; }\n"
         }
         return """
             chain refuse {
@@ -81,7 +85,7 @@ extension Balance {
               reject
             }
             map backends {
-              typeof \(key) . numgen random mod 2 : ip daddr
+              type \(type) . classid : ipv4_addr
               \(Self.elements(rows.backends))
             }
             \(draws.joined())

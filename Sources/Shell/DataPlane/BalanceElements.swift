@@ -70,7 +70,10 @@ extension MapChange {
     /// The elements for `nft`; `name` is how it writes a service.
     func rows(_ name: (Service) -> String) -> (backends: [String], choices: [String]) {
         (
-            addedBackends.map { "\(name($0.service)) . \($0.number) : \($0.address)" },
+            addedBackends.map { row in
+                let number = [row.number >> 16, row.number & 0xffff].map { String($0, radix: 16) }
+                return "\(name(row.service)) . \(number[0]):\(number[1]) : \(row.address)"
+            },
             addedChoices.map { "\(name($0.service)) : goto \(Balance.chain($0.count))" }
         )
     }

@@ -104,7 +104,7 @@ final class ContainerFilters: Sendable {
         } catch let failure as Program.Failure {
             return program.complaint(failure)
         } catch let refusal as NetlinkRefusal where refusal.isUnsupported {
-            return "\(refusal); publish the ports with mode=host, or update to Linux 5.16"
+            return "\(refusal); publish the ports with mode=host, or see 'waggle doctor'"
         } catch {
             return "\(error)"
         }

@@ -209,14 +209,21 @@ extension DataPlaneSettings {
     /// The last two are hidden behind the gateway bridge, or the answers would not come back this
     /// way. For the same reason containers are not told of a shorter way to the mesh.
     private static func chains(_ ports: PublishedPorts) -> String {
-        func elements(haveAddress: Bool) -> String {
-            let rows = ports.targets.filter { ($0.key.address != nil) == haveAddress }
-                .sorted { $0.key < $1.key }.map { port, target in
-                    (port.address.map { "\($0) . " } ?? "")
-                        + "\(port.transport.rawValue) . \(port.number) : \(target.address) . \(target.port)"
+        // Each address has its own map: older versions of nft refuse a key of three parts here.
+        func map(_ name: String, at address: IPv4Address?) -> String {
+            let rows = ports.targets.filter { $0.key.address == address }.sorted { $0.key < $1.key }
+                .map { "\($0.transport.rawValue) . \($0.number) : \($1.address) . \($1.port)" }
+            return """
+                map \(name) {
+                  type inet_proto . inet_service : ipv4_addr . inet_service
+                  \(rows.isEmpty ? "" : "elements = { \(rows.joined(separator: ", ")) }")
                 }
-            return rows.isEmpty ? "" : "elements = { \(rows.joined(separator: ", ")) }"
+
+                """
         }
+        let translation =
+            "meta l4proto { tcp, udp, sctp } dnat ip addr . port to meta l4proto . th dport map"
+        let bound = Set(ports.targets.keys.compactMap(\.address)).sorted()
         let addresses = ports.addresses.filter { if case .v4 = $0.network { true } else { false } }
             .map(\.description)
         let limits = ports.limits.sorted { $0.key < $1.key }.map { port, blocks in
@@ -228,18 +235,12 @@ extension DataPlaneSettings {
                 type ipv4_addr; flags interval; auto-merge
                 \(addresses.isEmpty ? "" : "elements = { \(addresses.joined(separator: ", ")) }")
               }
-              map published {
-                type inet_proto . inet_service : ipv4_addr . inet_service
-                \(elements(haveAddress: false))
-              }
-              map bound {
-                type ipv4_addr . inet_proto . inet_service : ipv4_addr . inet_service
-                \(elements(haveAddress: true))
-              }
+              \(map("published", at: nil))
+              \(bound.map { map("bound_\($0.value)", at: $0) }.joined())
               chain publish {
-                dnat ip to ip daddr . meta l4proto . th dport map @bound
+                \(bound.map { "ip daddr \($0) \(translation) @bound_\($0.value)\n" }.joined())
                 \(limits.joined(separator: "\n"))
-                ip daddr @addresses dnat ip to meta l4proto . th dport map @published
+                ip daddr @addresses \(translation) @published
               }
               chain from_others {
                 type nat hook prerouting priority -100;

@@ -8,7 +8,9 @@ enum WireGuard {
     /// Why the node cannot encrypt, with what to do; nil if it can.
     static func problem() -> String? {
         guard succeeds("wg --version") else { return "install wireguard-tools" }
-        if succeeds("unshare --net ip link add wg0 type wireguard") { return nil }
+        // AppArmor may take all capabilities from the children of the program `unshare`.
+        let probe = try? NetworkNamespace.insideNew { succeeds("ip link add wg0 type wireguard") }
+        if probe == true { return nil }
         guard succeeds("wireguard-go --version") else {
             return "the kernel has no module wireguard; install wireguard-go"
         }
