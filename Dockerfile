@@ -5,7 +5,7 @@ ARG RUNTIME=debian:bookworm-slim
 
 FROM ${BUILDER} AS build
 RUN apt-get update \
-    && apt-get install -y --no-install-recommends libldns-dev libssl-dev pkg-config \
+    && apt-get install -y --no-install-recommends libldns-dev libsodium-dev libssl-dev pkg-config \
     && rm -rf /var/lib/apt/lists/*
 WORKDIR /src
 COPY Package.swift ./

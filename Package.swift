@@ -32,7 +32,7 @@ let computing: [SwiftSetting] =
     extras.contains("optimised") ? [.unsafeFlags(["-O", "-assert-config", "Debug"])] : []
 
 /// The modules of Core and Wire that no simulator runs; their tests are quick without optimisation.
-let unsimulated: Set = ["DNSWire", "DockerWire", "JSONWire", "Names", "Overlay"]
+let unsimulated: Set = ["DNSWire", "DockerWire", "JSONWire", "Names", "Overlay", "SwarmKitWire"]
 
 func core(_ name: String, _ uses: [Target.Dependency] = []) -> Target {
     .target(
@@ -147,6 +147,7 @@ let package = Package(
         wire("RaftWire", ["Base", "Raft"]),
         wire("ClusterWire", ["Base", "Raft", "SwarmCore"]),
         wire("JSONWire", ["Base"]),
+        wire("SwarmKitWire", ["JSONWire"]),
         wire("DockerWire", ["Base", "JSONWire", "Node", "Overlay", "SwarmCore"]),
 
         // System: system calls and C. The only room with `unsafe`.
@@ -163,6 +164,12 @@ let package = Package(
             pkgConfig: "openssl",
             providers: [.apt(["libssl-dev"])]
         ),
+        .systemLibrary(
+            name: "CSodium",
+            path: "Sources/System/CSodium",
+            providers: [.apt(["libsodium-dev"])]
+        ),
+        system("Sodium", ["CSodium"]),
         system("LinuxSystem", ["CLinux", "Base"]),
         .plugin(
             name: "GateCompiler",
@@ -251,7 +258,8 @@ let package = Package(
             dependencies: [
                 "Base", "DNSWire", "LinuxSystem", "LDNS", "HTTPAPI", "JSONWire", "Daemon", "Names",
                 "Simulation", "Journal", "JournalWire", "OpenSSL", "RaftNode", "Configuration",
-                "HTTPClient", "NodeStore", arguments, nioCore, nioPosix,
+                "HTTPClient", "NodeStore", "ClusterPort", "DataPlane", "DockerWire", "Manager", "Raft",
+                "Sodium", "SwarmCore", "SwarmKitWire", arguments, nioCore, nioPosix,
             ],
             path: "Sources/Run/waggle",
             resources: ["index.html", "page.css", "page.js"].map { .embedInCode("UI/\($0)") },
@@ -403,7 +411,7 @@ let package = Package(
             dependencies: [
                 "Base", "HTTPAPI", "JSONWire", "Journal", "JournalWire", "LinuxSystem", "Names",
                 "waggle", nioCore, nioPosix,
-                "HTTPClient", "KeyValue", "Raft", "RaftNode",
+                "HTTPClient", "KeyValue", "Raft", "RaftNode", "Sodium", "SwarmKitWire",
             ],
             path: "Tests/WaggleTests",
             swiftSettings: house
@@ -523,6 +531,7 @@ if extras.contains("fuzz") {
         fuzz("ReplyFuzz", ["Base", "Names", "DNSWire", "NameServer"]),
         fuzz("ResolvConfFuzz", ["Base", "Names"]),
         fuzz("SessionFuzz", ["ClusterWire", "SwarmCore"]),
+        fuzz("SwarmKitFuzz", ["SwarmKitWire"]),
         fuzz("TableMessageFuzz", ["Gossip", "GossipWire"]),
         fuzz("TableRecordFuzz", ["Gossip", "GossipWire"]),
         fuzz("TableStateFuzz", ["Gossip", "GossipWire"]),

@@ -18,11 +18,11 @@ struct ImportTests {
         let core: Set = ["Base", "Raft", "SwarmCore", "Gossip", "Names", "Node", "Overlay"]
         let wire: Set = [
             "DNSWire", "GossipWire", "RaftWire", "ClusterWire", "DockerWire", "JournalWire",
-            "JSONWire",
+            "JSONWire", "SwarmKitWire",
         ]
         let system: Set = [
             "CLinux", "CLDNS", "COpenSSL", "HTTPClient", "LinuxSystem", "Journal", "LDNS",
-            "OpenSSL", "Gate",
+            "OpenSSL", "Gate", "CSodium", "Sodium",
         ]
         for (target, uses) in Rooms.uses {
             if core.contains(target) {

@@ -15,7 +15,7 @@ struct TypeTests {
             "Serf.Rules", "NetworkDB.Rules", "Work.Rules",
         ],
         "the fields of a message, object or command that others define": [
-            "CommandRecord", "ContainerSpec", "DecodedMessage", "EndpointCommand.Add",
+            "Cluster", "CommandRecord", "ContainerSpec", "DecodedMessage", "EndpointCommand.Add",
             "MachineState", "SandboxCommand.Add", "SwarmTask",
         ],
         "what an engine knows of one peer, network, question or connection": [

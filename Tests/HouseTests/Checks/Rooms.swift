@@ -20,6 +20,7 @@ enum Rooms {
         "DockerWire": ["JSONWire", "Node", "Overlay", "SwarmCore"],
         "JSONWire": [],
         "JournalWire": [],
+        "SwarmKitWire": ["JSONWire"],
         // System
         "LinuxSystem": ["CLinux"],
         "Gate": ["LinuxSystem"],
@@ -28,6 +29,7 @@ enum Rooms {
         "Journal": ["LinuxSystem", "JournalWire", "OpenSSL"],
         "LDNS": ["CLDNS"],
         "OpenSSL": ["COpenSSL", "LinuxSystem"],
+        "Sodium": ["CSodium"],
         "Waiting": ["LinuxSystem"],
         // Shell
         "Containers": ["LinuxSystem", "Names"],
