@@ -57,11 +57,14 @@ enum FormatFixture {
             6: "Service", 7: "Node", 8: "TaskTemplate", 9: "TaskRecord", 10: "AllocationMemory",
             11: "RecentRequests.Entry", 12: "SnapshotEnd", 13: "Home",
         ]
-        return format.used(in: try (snapshot() + snapshot(rules: 2))[...], names: names)
+        return format.used(
+            in: try (snapshot() + snapshot(rules: 2) + snapshot(rules: 3))[...],
+            names: names
+        )
     }
 
-    static func write(_ story: HomeStory) throws {
-        let folder = folder.appending(path: "2")
+    static func write(_ story: ImportStory) throws {
+        let folder = folder.appending(path: "3")
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
         try Data(story.snapshot).write(to: folder.appending(path: "snapshot.bin"))
         let lines = story.entries.map { entry in
@@ -73,7 +76,7 @@ enum FormatFixture {
     }
 
     private static func write(_ text: String, _ name: String) throws {
-        try Data(text.utf8).write(to: folder.appending(path: "2/\(name)"))
+        try Data(text.utf8).write(to: folder.appending(path: "3/\(name)"))
     }
 
     /// What a reader can check, and a digest of all bytes.

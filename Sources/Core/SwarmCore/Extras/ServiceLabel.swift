@@ -10,6 +10,8 @@ package enum ServiceLabel {
     package static let volumes = "waggle.volumes"
     /// The rule of the time zone, which the API adds and hides: all managers have to use the same.
     package static let zoneRule = "waggle.schedule.rule"
+    /// Its `ZoneChanges`, hidden too; older managers could not read them as part of the rule.
+    package static let zoneChanges = "waggle.schedule.changes"
     /// A copy of `devices` among the container's labels, so that a change replaces the tasks.
     package static let taskDevices = "waggle.service.devices"
 }

@@ -78,18 +78,21 @@ extension ClusterState {
 extension Scheduler {
     /// Keeps a service's first tasks pending while it waits for others; replacements never wait.
     mutating func hold(_ id: ServiceID, _ turn: inout Turn) {
+        let missing = missingNode(&turn)
         guard let service = turn.state.find(id)?.value, let number = services.place(of: id),
-            service.spec.annotations.labels[ServiceLabel.after] != nil
+            service.spec.annotations.labels[ServiceLabel.after] != nil || missing != nil
                 || services[number].groups.first?.tasks.first?.task.value.reason?.code
                     == .updateWaits
         else { return }
         // What it waits for is no change of a node, which would end its rest.
         services[number].rest = nil
-        guard let obstacle = turn.state.obstacle(to: service) ?? deploy(of: service, &turn) else {
-            return
-        }
+        let order = turn.state.obstacle(to: service) ?? deploy(of: service, &turn)
+        guard let obstacle = order ?? missing else { return }
         for group in services[number].groups {
             for task in group.tasks.map(\.task.value) where task.cause == .wanted {
+                if order == nil, task.node != nil || turn.state.homes[task.homeKey] != nil {
+                    continue
+                }
                 turn.handled.insert(task.id)
                 if task.reason?.text == obstacle || turn.isFull || turn.isLeaving(task.id) {
                     continue

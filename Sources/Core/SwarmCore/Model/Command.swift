@@ -21,6 +21,10 @@ package enum Command: Hashable, Sendable {
     /// when it is done.
     case rebalance(ServiceID, isWanted: Bool)
     indirect case changeHome(HomeChange)
+    /// The nodes of Docker's swarm, from which this one is imported.
+    case expectNodes([FormerNode])
+    /// What a service had in Docker's swarm; follows its creation in the same entry.
+    case resumeService(ServiceID, [FormerTask], ports: [PortConfig])
     indirect case createNetwork(NetworkID, NetworkSpec)
     case removeNetwork(NetworkID)
     indirect case createSecret(SecretID, SecretSpec)
@@ -90,8 +94,10 @@ package struct RulesVersion: Hashable, Comparable, Sendable {
     package static let first = RulesVersion(1)
     /// Homes and their moves; a rollback keeps newer credentials.
     package static let homes = RulesVersion(2)
+    /// Nodes and services that continue those of Docker's swarm.
+    package static let imports = RulesVersion(3)
     /// The newest version that this build knows.
-    package static let newest = RulesVersion(2)
+    package static let newest = RulesVersion(3)
 
     package static func < (left: RulesVersion, right: RulesVersion) -> Bool { left.raw < right.raw }
 }

@@ -237,6 +237,7 @@ extension Node {
     func differs(from old: Node) -> Bool {
         status.state != old.status.state || status.address != old.status.address
             || spec != old.spec || role != old.role || description != old.description
+            || formerID != old.formerID
     }
 }
 

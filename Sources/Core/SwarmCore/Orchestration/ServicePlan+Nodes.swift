@@ -29,7 +29,7 @@ extension ServicePlan {
 
     private mutating func plan(_ place: TaskSlot, on node: Node) {
         // A node that is down keeps its tasks for when it comes back.
-        if node.status.state == .down { return }
+        if node.status.state == .down || state.isUnidentified(node) { return }
         switch node.spec.availability {
         case .drain: vacate(place)
         case .pause: if rule.isJob { vacate(place) } else { goOn(place) }

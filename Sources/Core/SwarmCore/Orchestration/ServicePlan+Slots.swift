@@ -21,18 +21,28 @@ extension ServicePlan {
         rebalance(kept)
     }
 
-    /// Creates tasks in the lowest free slots, from 1 on.
+    /// Creates tasks in the lowest free slots, from 1 on; those of an imported service come first.
     mutating func addSlots(_ count: Int, beside places: [TaskSlot]) {
         if count <= 0 { return }
         let starting = places.count { place in
             place.tasks.last.map { $0.value.isStanding && $0.value.observed < .running } ?? false
         }
         var missing = min(count, Self.startingMax - starting)
-        var slot: UInt64 = 0
-        var taken = places[...]
+        var (slot, taken) = (UInt64(0), places.map(\.slot)[...])
+        // Their numbers may have gaps, and may be part of the names of volumes.
+        let imported = state.homes.of(service.name).filter(\.value.value.awaitsFirstStart)
+        if !imported.isEmpty {
+            let used = Set(taken)
+            for (slot, _) in imported where missing > 0 && !isFull && !used.contains(slot) {
+                create(TaskSlot(slot: slot, node: nil, tasks: []), .wanted)
+                taken.append(slot)
+                missing -= 1
+            }
+            taken.sort()
+        }
         while missing > 0, !isFull {
             slot += 1
-            if taken.first?.slot == slot {
+            if taken.first == slot {
                 taken.removeFirst()
                 continue
             }

@@ -9,7 +9,7 @@ extension PlacementConstraint {
         switch subject {
         case .unknown: false
         case .address: holds(address: node.status.address)
-        case .id: holds(node.id.description)
+        case .id: holds(id: node.id, former: node.formerID)
         case .hostname: holds(Self.known(node.hostname))
         case .role: holds(node.role == .manager ? "manager" : "worker")
         case .os: holds(Self.known(node.description?.platform?.os))
@@ -17,6 +17,12 @@ extension PlacementConstraint {
         case .label(let name): holds(node.spec.annotations.labels[name])
         case .engineLabel(let name): holds(node.description?.engine?.labels[name])
         }
+    }
+
+    private func holds(id: NodeID, former: NodeID?) -> Bool {
+        guard let former else { return holds(id.description) }
+        if case .isNoneOf = test { return holds(id.description) && holds(former.description) }
+        return holds(id.description) || holds(former.description)
     }
 
     /// Returns nil for an empty value, which the node has not reported.

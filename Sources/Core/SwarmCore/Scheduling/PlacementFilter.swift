@@ -8,6 +8,7 @@ enum PlacementFilter: UInt8, Sendable, CaseIterable {
     case ports
     case replicas
     case features
+    case kernel
 
     /// Describes how many nodes failed the filter.
     func refusal(of count: Int) -> String {
@@ -21,6 +22,7 @@ enum PlacementFilter: UInt8, Sendable, CaseIterable {
         case .ports: return "host-mode port already in use on \(nodes)"
         case .replicas: return "max replicas per node reached on \(nodes)"
         case .features: return "a device, encryption or a newer Waggle is missing on \(nodes)"
+        case .kernel: return "the kernel or nft lacks a feature on \(nodes)"
         }
     }
 }
@@ -42,6 +44,7 @@ struct NodeFilter: Sendable {
     func fixedRefusal(of node: Node) -> PlacementFilter? {
         if !node.takesTasks { return .ready }
         if missingFeature(on: node) != nil { return .features }
+        if networkProblem(on: node) != nil { return .kernel }
         if !needs.plugins.isEmpty, !missingPlugins(on: node).isEmpty { return .plugins }
         if !constraints.allSatisfy({ $0.holds(for: node) }) { return .constraints }
         return fitsPlatform(node) ? nil : .platform
@@ -86,6 +89,11 @@ struct NodeFilter: Sendable {
         return "it cannot encrypt: \(node.description?.wireGuardProblem ?? "it has no key yet")"
     }
 
+    private func networkProblem(on node: Node) -> String? {
+        guard needs.isOnOverlay, let problem = node.description?.networkProblem else { return nil }
+        return needs.isOnMesh || !problem.isOnlyMesh ? problem.reason : nil
+    }
+
     /// An engine that does not report its plugins may have them, as may one that reports no log
     /// plugins.
     private func missingPlugins(on node: Node) -> [NodeDescription.Plugin] {
@@ -122,7 +130,9 @@ struct NodeFilter: Sendable {
         } else if let problem = node.description?.problem {
             lacks.append("it cannot run tasks: \(problem)")
         }
-        if let feature = missingFeature(on: node) { lacks.append(feature) }
+        if let feature = missingFeature(on: node) ?? networkProblem(on: node) {
+            lacks.append(feature)
+        }
         lacks += missingResources(of: load)
         lacks += missingPlugins(on: node).map { "no \($0.kind) plugin \($0.name)" }
         for (place, constraint) in constraints.enumerated() where !constraint.holds(for: node) {
@@ -148,7 +158,7 @@ struct NodeFilter: Sendable {
         if !node.takesTasks { distance += 1 << 50 }
         if !needs.plugins.isEmpty { distance += UInt64(missingPlugins(on: node).count) << 40 }
         for constraint in constraints where !constraint.holds(for: node) { distance += 1 << 40 }
-        if missingFeature(on: node) != nil { distance += 1 << 40 }
+        if missingFeature(on: node) ?? networkProblem(on: node) != nil { distance += 1 << 40 }
         if !fitsPlatform(node) { distance += 1 << 45 }
         for port in needs.ports where load.ports.contains(port) { distance += 1 << 30 }
         let figures = load.figures

@@ -15,6 +15,8 @@ struct PlacementNeeds: Hashable, Sendable {
     var plugins: [NodeDescription.Plugin] = []
     var level = NodeLevel.first
     var isEncrypted = false
+    var isOnOverlay = false
+    var isOnMesh = false
     var devices: [String] = []
     var constraints: [String] = []
     var platforms: [Platform] = []
@@ -47,6 +49,8 @@ struct PlacementNeeds: Hashable, Sendable {
         if template.value.networks.isEmpty, template.value.endpoint.ports.isEmpty { return }
         let networks = state.wantedNetworks(of: template).compactMap { state.networks[$0]?.value }
         isEncrypted = networks.contains(where: \.spec.isEncrypted)
+        isOnOverlay = networks.contains(where: \.spec.isOverlay)
+        isOnMesh = networks.contains(where: \.spec.isIngress)
         level = (networks.map(\.spec.level) + template.value.networks.map(\.level)).reduce(
             level,
             max

@@ -196,5 +196,6 @@ extension Node {
     fileprivate func fitsSameTasks(as other: Node) -> Bool {
         status.state == other.status.state && status.address == other.status.address
             && role == other.role && spec == other.spec && description == other.description
+            && formerID == other.formerID
     }
 }

@@ -45,6 +45,10 @@ extension ClusterState {
     /// Makes the node of a task that has started the home of its slot.
     mutating func noteStart(of task: SwarmTask, _ stamp: Stamp) {
         let volumes = keptVolumes(of: task)
+        if volumes.isEmpty, rulesVersion >= .imports, homes[task.homeKey]?.awaitsFirstStart == true
+        {
+            return write(nil, for: task.homeKey, stamp)
+        }
         guard !volumes.isEmpty, let node = task.node else { return }
         var home = homes[task.homeKey] ?? Home(task.homeKey)
         // The orchestrator is about to stop this one.

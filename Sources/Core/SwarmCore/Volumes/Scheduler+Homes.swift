@@ -37,7 +37,10 @@ extension Scheduler {
         for group in services[number].groups {
             guard let template = group.tasks.first?.task.value.template else { continue }
             let mounts = LocalMounts(template.value.spec, service.value.spec.annotations.labels)
-            if mounts.policy == .anywhere || mounts.kept.isEmpty && !turn.state.homes.hasBars {
+            let homes = turn.state.homes.of(service.value.name)
+            if mounts.policy == .anywhere
+                || mounts.kept.isEmpty && homes.isEmpty && !turn.state.homes.hasBars
+            {
                 continue
             }
             let request = Request(
@@ -45,7 +48,7 @@ extension Scheduler {
                 number: number,
                 mounts: mounts,
                 filter: NodeFilter(turn.needs(of: template, strategy)),
-                homes: turn.state.homes.of(service.value.name)
+                homes: homes
             )
             let (weight, generic) = (TaskWeight(template), request.filter.needs.generic)
             // The other rules cannot place more tasks than this in one turn.
@@ -129,7 +132,7 @@ extension Scheduler {
         _ turn: borrowing Turn
     ) -> Shared<Home>? {
         let own = request.homes[task.value.slot]
-        if request.mounts.kept.isEmpty { return nil }
+        if request.mounts.kept.isEmpty { return own?.value.awaitsFirstStart == true ? own : nil }
         if let own,
             own.value.isHeld || request.mounts.hasTemplates
                 || own.value.place.volumes == request.mounts.kept
@@ -171,8 +174,9 @@ extension Scheduler {
         if barred.contains(id) { return outdated(on: id, turn) }
         let isPinned = request.mounts.policy == .pinned || home.value.isHeld
         guard let node = nodes.place(of: id) else {
-            return isPinned
-                ? waiting("that node has left the swarm; see 'waggle volume move --no-copy'") : nil
+            let isExpected = turn.state.expectedNodes.contains { $0.id == id }
+            let why = isExpected ? "has not joined yet" : "has left the swarm"
+            return isPinned ? waiting("that node \(why); see 'waggle volume move --no-copy'") : nil
         }
         let waitingForOld = Verdict.wait(.waitsForOldTask, "waits for the task before it")
         if fits(task, on: node, request) {

@@ -47,6 +47,7 @@ extension CommandRecord {
         switch kind {
         case .raiseRules: return UInt32(exactly: number).map { .raiseRules(RulesVersion($0)) }
         case .changeHome: return home.last.map { .changeHome($0) }
+        case .expectNodes: return .expectNodes(formerNodes)
         case .setKeys: return setKeys
         case .setConsensus: return consensus.last.map { .setConsensus($0) }
         default: break
@@ -57,6 +58,7 @@ extension CommandRecord {
             guard let node, let status = status.last else { return nil }
             return .report(id.cast(), node, status)
         case .setDesired: return .setDesired(id.cast(), state)
+        case .resumeService: return .resumeService(id.cast(), formerTasks, ports: ports)
         case .assign: return node.map { .assign(id.cast(), $0, generic) }
         case .end:
             guard let raw = UInt8(exactly: number), let owner = TaskOwner(rawValue: raw) else {

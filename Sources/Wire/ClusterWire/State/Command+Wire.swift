@@ -119,6 +119,12 @@ extension Command {
         case .changeHome(let change):
             record.kind = CommandRecord.Kind.changeHome.rawValue
             record.home = [change]
+        case .expectNodes(let nodes):
+            record.kind = CommandRecord.Kind.expectNodes.rawValue
+            record.formerNodes = nodes
+        case .resumeService(let id, let tasks, let ports):
+            record.begin(.resumeService, id)
+            (record.formerTasks, record.ports) = (tasks, ports)
         case .raiseRules(let rules):
             record.kind = CommandRecord.Kind.raiseRules.rawValue
             record.number = UInt64(rules.raw)

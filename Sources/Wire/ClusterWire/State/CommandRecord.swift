@@ -50,6 +50,8 @@ package struct CommandRecord: WireMessage {
         case setManager
         case setConsensus
         case changeHome
+        case expectNodes
+        case resumeService
     }
 
     var kind: UInt64 = 0
@@ -96,6 +98,8 @@ package struct CommandRecord: WireMessage {
     var consensus: [ClusterIdentity] = []
     var predefined: [PredefinedNetworks] = []
     var home: [HomeChange] = []
+    var formerNodes: [FormerNode] = []
+    var formerTasks: [FormerTask] = []
 
     package static var empty: CommandRecord { CommandRecord() }
 
@@ -140,6 +144,8 @@ package struct CommandRecord: WireMessage {
         coder.messages(38, &home)
         coder.kind(40, &cause)
         coder.number(41, &restarts)
+        coder.messages(42, &formerNodes)
+        coder.messages(43, &formerTasks)
     }
 }
 

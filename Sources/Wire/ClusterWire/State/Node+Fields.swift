@@ -20,6 +20,7 @@ extension Node: WireMessage {
         coder.number(11, &vxlanPort)
         coder.message(1002, &reason)
         coder.time(1003, &stateSince)
+        coder.id(1004, &formerID)
     }
 }
 
@@ -230,6 +231,8 @@ extension Cluster: WireMessage {
         coder.number(13, &vxlanPort)
         coder.time(1000, &keysRotatedAt)
         coder.message(1001, &consensus)
+        coder.messages(1002, &expectedNodes)
+        coder.time(1003, &expectsUntil)
     }
 }
 

@@ -23,6 +23,10 @@ package struct Cluster: Hashable, Sendable {
     package var vxlanPort: UInt32
     /// The identity of the managers' log, which a joining manager needs to take part.
     package var consensus: ClusterIdentity?
+    /// The nodes of an imported swarm that have not joined yet.
+    package var expectedNodes: [FormerNode] = []
+    /// Until when new tasks wait for them.
+    package var expectsUntil: Timestamp?
 
     package init(
         id: ClusterID,

@@ -35,6 +35,8 @@ package struct Node: Hashable, TreeValue {
     package var attachments: [TaskAttachment] = []
     package var vxlanPort: UInt32 = 0
     package var reason: Reason?
+    /// Its id in the swarm that this one was imported from; constraints may name either.
+    package var formerID: NodeID?
 
     package init(id: NodeID, meta: Meta, spec: NodeSpec) {
         self.id = id

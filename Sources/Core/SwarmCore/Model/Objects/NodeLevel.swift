@@ -56,6 +56,22 @@ extension NodeDescription {
         }
     }
 
+    /// Why the node cannot run tasks on overlay networks, or only those with ports of the mesh.
+    package var networkProblem: (isOnlyMesh: Bool, reason: String)? {
+        get {
+            engine?.labels["waggle.overlay.problem"].map { (false, $0) }
+                ?? engine?.labels["waggle.mesh.problem"].map { (true, $0) }
+        }
+        set {
+            engine?.labels["waggle.overlay.problem"] = newValue.flatMap {
+                $0.isOnlyMesh ? nil : $0.reason
+            }
+            engine?.labels["waggle.mesh.problem"] = newValue.flatMap {
+                $0.isOnlyMesh ? $0.reason : nil
+            }
+        }
+    }
+
     /// Why the node cannot encrypt, with what to do.
     package var wireGuardProblem: String? {
         get { engine?.labels["waggle.wireguard.problem"] }

@@ -1,4 +1,4 @@
-import Base
+package import Base
 
 /// Validates specs of networks, nodes, clusters, secrets and configs, with SwarmKit's messages.
 extension ClusterState {
@@ -259,7 +259,7 @@ extension ClusterState {
 
 extension CIDR {
     /// Also accepts a block written as an address inside it, such as `10.0.0.1/24`.
-    init?(loose text: String) {
+    package init?(loose text: String) {
         let parts = text.split(separator: "/", omittingEmptySubsequences: false)
         guard parts.count == 2, let address = IPAddress(parts[0]),
             !parts[1].isEmpty, parts[1].utf8.allSatisfy({ (48...57).contains($0) }),

@@ -135,6 +135,8 @@ extension ClusterState {
         case .removeService(let id): try remove(id, stamp)
         case .rebalance(let id, let isWanted): try rebalance(id, isWanted, stamp)
         case .changeHome(let step): try change(step, stamp)
+        case .expectNodes(let formers): try expect(formers, stamp)
+        case .resumeService(let id, let tasks, let ports): try resume(id, tasks, ports, stamp)
         case .setUpdateStatus(let id, let status): try setUpdateStatus(id, status, stamp)
         case .revertUpdate(let id, let version, let why): try revert(id, version, why, stamp)
         case .setJobStatus(let id, let status): try setJobStatus(id, status, stamp)

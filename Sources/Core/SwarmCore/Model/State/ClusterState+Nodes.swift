@@ -84,6 +84,7 @@ extension ClusterState {
         _ stamp: Stamp
     ) throws(Rejection) {
         try change(id, stamp) { $0.description = description }
+        succeedFormerNode(by: id, stamp)
     }
 
     mutating func setStatus(
@@ -98,6 +99,7 @@ extension ClusterState {
                 status.state == .ready
                 ? nil : Reason(.nodeSilent, status.message, since: stamp.time)
         }
+        succeedFormerNode(by: id, stamp)
     }
 
     mutating func setRole(_ id: NodeID, _ role: NodeRole, _ stamp: Stamp) throws(Rejection) {

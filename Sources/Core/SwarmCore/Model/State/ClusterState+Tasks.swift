@@ -193,7 +193,7 @@ extension ClusterState {
 
 extension SwarmTask {
     /// `isAllocated`: whether the task needs no addresses.
-    fileprivate init(
+    init(
         _ new: NewTask,
         of service: Shared<Service>,
         _ isAllocated: Bool,
