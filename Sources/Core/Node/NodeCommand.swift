@@ -38,6 +38,8 @@ package struct NewSwarm: Hashable, Sendable {
     /// Empty if the daemon chooses.
     package var addressPools: [CIDR] = []
     package var subnetBits = 24
+    /// An authority and join tokens that were made earlier; nil for new ones.
+    package var root: RootCA?
 
     package init() {}
 }

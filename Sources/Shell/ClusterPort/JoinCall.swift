@@ -20,7 +20,7 @@ package struct JoinedNode: Sendable {
 
 /// Joins a swarm, as `docker swarm join` asks for, and its managers' log.
 package enum JoinCall {
-    private static let defaultPort: UInt16 = 2377
+    static let defaultPort: UInt16 = 2377
     /// The pause before a manager that has no leader yet is asked again.
     private static let pauseMilliseconds: UInt64 = 200
 

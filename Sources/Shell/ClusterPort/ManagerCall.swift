@@ -8,7 +8,7 @@ import SwarmCore
 /// The questions of a node that wants a place in the swarm to one manager.
 struct ManagerCall {
     private let name: String
-    private let endpoint: SocketEndpoint
+    let endpoint: SocketEndpoint
     private let deadline: Moment
     private let cancellation: JoinCancellation
 

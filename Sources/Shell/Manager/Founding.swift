@@ -15,6 +15,8 @@ package struct Founding: Sendable {
         package var vxlanPort: UInt32 = 4789
         /// Where other nodes reach the manager, such as `10.0.0.1:2377`.
         package var address: String
+        /// Nil for a new one.
+        package var root: RootCA?
 
         package init(address: String) { self.address = address }
     }
@@ -42,8 +44,11 @@ package struct Founding: Sendable {
             low: KernelRandom.uint64(),
             epoch: 1
         )
-        let rootKey = try PrivateKey()
-        let authority = try CertificateAuthority(root: rootKey, at: now)
+        var root = try choices.root.map { RootCA($0.certificate, key: $0.key) } ?? RootCA(at: now)
+        if let given = choices.root {
+            (root.workerToken, root.managerToken) = (given.workerToken, given.managerToken)
+        }
+        let authority = try CertificateAuthority(pem: root.certificate, key: root.key)
         let key = try PrivateKey()
         let request = try CertificateRequest(for: key)
         let lifetime = choices.spec.certificateLifetime ?? .seconds(90 * 24 * 3600)
@@ -58,13 +63,13 @@ package struct Founding: Sendable {
         identity = NodeIdentity(
             cluster: cluster,
             node: node,
-            root: try authority.certificate.pem(),
+            root: root.certificate,
             certificate: try certificate.pem(),
             key: try key.pem()
         )
         var new = NewCluster(id: cluster)
         new.spec = choices.spec
-        new.rootCA = RootCA(identity.root, key: try rootKey.pem())
+        new.rootCA = root
         (new.keys, new.keyClock) = Self.gossipKeys()
         if choices.spec.locksManagers { new.unlockKeys = [.unlocking()] }
         unlockKey = new.unlockKeys.first?.key
@@ -86,12 +91,15 @@ package struct Founding: Sendable {
         var ingress = NetworkSpec(name: "ingress")
         ingress.driver = Driver(name: "overlay")
         ingress.isIngress = true
-        commands = [
-            .createCluster(new),
-            .createNode(node, spec, issued, .manager),
-            .setManager(node, ManagerStatus(raftID: raftID, address: choices.address)),
-            .createNetwork(ids.next(), ingress),
-        ]
+        commands =
+            [
+                .createCluster(new),
+                .createNode(node, spec, issued, .manager),
+                .setManager(node, ManagerStatus(raftID: raftID, address: choices.address)),
+                .createNetwork(ids.next(), ingress),
+            ]
+            // An import goes on at once, and cannot wait for the leader to do that.
+            + (choices.root == nil ? [] : [.raiseRules(.newest)])
     }
 
     /// The keys and their clock, which counts on with each key.
@@ -136,6 +144,15 @@ extension CertificateAuthority {
 }
 
 extension RootCA {
+    /// A new authority with its join tokens; `now` is in seconds since 1970.
+    package init(at now: Int64) throws {
+        let key = try PrivateKey()
+        self.init(
+            try CertificateAuthority(root: key, at: now).certificate.pem(),
+            key: try key.pem()
+        )
+    }
+
     /// An authority with new join tokens.
     init(_ certificate: [UInt8], key: [UInt8]) {
         self.init()

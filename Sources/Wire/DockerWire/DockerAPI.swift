@@ -51,6 +51,7 @@ extension DockerCall {
         case .swarm(.networks), .createNetwork: try networks()
         case .swarm(.secrets): try FileRoutes(call: self, kind: .secret).answer()
         case .swarm(.configs): try FileRoutes(call: self, kind: .config).answer()
+        case .importing(let step): try ImportRoutes(call: self).answer(step)
         case .events where node.membership != .inactive: .events(try EventRequest(request))
         default: .engine
         }

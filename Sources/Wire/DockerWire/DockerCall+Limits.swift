@@ -15,8 +15,10 @@ extension DockerCall {
     func checkLists() throws(DockerFault) {
         // Each entry has two bytes at least.
         guard request.body.count > 2 * Self.entriesMax,
-            let body = try? JSONValue(parsing: request.body, limits: .request)
+            var body = try? JSONValue(parsing: request.body, limits: .request)
         else { return }
+        // The tasks and nodes of an import are as many as the old swarm had.
+        if case .importing = request.route { (body["Tasks"], body["Nodes"]) = (nil, nil) }
         let (name, count) = body.longestList(named: "the request")
         if count <= Self.entriesMax { return }
         if request.route == .swarm(.services),

@@ -7,7 +7,9 @@ extension DockerCall {
         try node.checkManager()
         switch (request.method, rest.first, rest.dropFirst().first, rest.count) {
         case ("GET", nil, _, _): return try listServices()
-        case ("POST", "create", _, 1): return try createService()
+        case ("POST", "create", _, 1):
+            try node.checkWriter()
+            return try createService(try request.object(), registryAuth: request.registryAuth)
         case ("GET", let name?, _, 1):
             let insertsDefaults = try request.strictFlag("insertDefaults")
             let service = state.shown(try findService(name))
@@ -49,17 +51,20 @@ extension DockerCall {
         )
     }
 
-    private func createService() throws(DockerFault) -> DockerAnswer {
-        try node.checkWriter()
-        let fields = try request.object()
+    /// `more`: commands for the new service in the same entry.
+    func createService(
+        _ fields: Fields,
+        registryAuth: String?,
+        more: (ServiceID) -> [Command] = { _ in [] }
+    ) throws(DockerFault) -> DockerAnswer {
         var spec = try serviceSpec(fields)
         if spec.annotations.name == "" { spec.annotations.name = GeneratedName.text(for: seed.id) }
-        spec.setRegistryAuth(request.registryAuth)
+        spec.setRegistryAuth(registryAuth)
         try checkTasks(spec, after: nil)
         try review.checkTemplates(spec, after: nil)
         let warnings = review.warnings(spec, fields)
         guard let id = ServiceID(seed.id) else { preconditionFailure("\(seed.id) is no id") }
-        return .propose([.createService(id, spec)]) { outcomes in
+        return .propose([.createService(id, spec)] + more(id)) { outcomes in
             let created = DockerReply.json(
                 ["ID": .string("\(id)"), "Warnings": warnings],
                 status: 201

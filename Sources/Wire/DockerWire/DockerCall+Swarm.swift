@@ -49,7 +49,7 @@ extension DockerCall {
         )
     }
 
-    private func newSwarm() throws(DockerFault) -> NewSwarm {
+    func newSwarm() throws(DockerFault) -> NewSwarm {
         let fields = try request.object()
         var new = NewSwarm()
         new.continuesAlone = try fields.flag("ForceNewCluster")

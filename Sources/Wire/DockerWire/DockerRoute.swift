@@ -12,6 +12,8 @@ package enum DockerRoute: Hashable, Sendable {
     case exec(String, ExecAction)
     case image(ImageAction)
     case commit, diskUsage, pruneVolumes
+    /// A step of `waggle import`, below `importPrefix`.
+    case importing(String)
     /// Any other route of the container engine.
     case other
 
@@ -71,6 +73,9 @@ package enum DockerRoute: Hashable, Sendable {
         case localEngine
     }
 
+    /// The only routes below `/waggle` that `DockerAPI` answers.
+    package static let importPrefix = ["waggle", "v1", "import"]
+
     /// `path` may begin with a version; HEAD counts as GET.
     package init(method: String, path: [String]) {
         let path = DockerVersion(in: path) == nil ? path : Array(path.dropFirst())
@@ -82,6 +87,8 @@ package enum DockerRoute: Hashable, Sendable {
         case (_, "version", "", ""): self = .version
         case (_, "info", "", ""): self = .info
         case (_, "events", "", ""): self = .events
+        case _ where path.starts(with: Self.importPrefix):
+            self = .importing(path.dropFirst(Self.importPrefix.count).joined(separator: "/"))
         case ("POST", "commit", "", ""): self = .commit
         case ("GET", "system", "df", ""): self = .diskUsage
         case ("POST", "volumes", "prune", ""): self = .pruneVolumes
@@ -109,7 +116,7 @@ package enum DockerRoute: Hashable, Sendable {
     package var responder: Responder {
         switch self {
         case .ping, .version, .info, .events: .node
-        case .swarm, .connect, .createNetwork: .swarm
+        case .swarm, .connect, .createNetwork, .importing: .swarm
         case .container(_, let action)
         where [.inspect, .logs, .top, .copyOut, .copyIn, .exec].contains(action): .anyEngine
         case .exec(let id, _) where id.allSatisfy(\.isHexDigit): .anyEngine
@@ -128,7 +135,7 @@ package enum DockerRoute: Hashable, Sendable {
         case .exec, .image, .commit, .diskUsage, .pruneVolumes, .other:
             hasUpgrade ? .raw : .streamed
         case .ping, .version, .info, .events, .swarm, .connect, .createNetwork, .container,
-            .listContainers, .createContainer, .pruneContainers:
+            .listContainers, .createContainer, .pruneContainers, .importing:
             .collected
         }
     }

@@ -113,6 +113,7 @@ extension ClusterState {
         var spec = spec
         spec.task = shown(spec.task)
         spec.annotations.labels[ServiceLabel.zoneRule] = nil
+        spec.annotations.labels[ServiceLabel.zoneChanges] = nil
         return spec
     }
 }

@@ -12,7 +12,9 @@ extension SpecReview {
     /// Checks the labels, and adds the hidden ones that follow from them.
     func settleLabels(of spec: inout ServiceSpec) throws(DockerFault) {
         spec.annotations.labels.removeQuotes()
-        spec.annotations.labels[ServiceLabel.zoneRule] = try zoneRule(of: spec)
+        let zone = try zone(of: spec)
+        spec.annotations.labels[ServiceLabel.zoneRule] = zone?.rule
+        spec.annotations.labels[ServiceLabel.zoneChanges] = zone?.changes
         try checkOrder(spec.annotations)
         try checkPorts(of: spec)
         try checkVolumes(of: spec)
@@ -51,7 +53,8 @@ extension SpecReview {
         )
     }
 
-    private func zoneRule(of spec: ServiceSpec) throws(DockerFault) -> String? {
+    private func zone(of spec: ServiceSpec) throws(DockerFault) -> (rule: String, changes: String?)?
+    {
         let (labels, example) = (spec.annotations.labels, "\"0 3 * * *\"")
         guard let text = labels[ServiceLabel.schedule] else { return nil }
         guard spec.mode?.isJob == true else {
@@ -67,14 +70,18 @@ extension SpecReview {
         }
         try checkVersions(of: possibleLeaders, for: ServiceLabel.schedule)
         guard let zone = labels[ServiceLabel.zone], zone.uppercased() != "UTC" else { return nil }
-        guard let rule = node.zoneRule(zone), TimeZoneRule(rule) != nil else {
+        // The last line of the file is its rule for the future.
+        let file = node.zoneFile(zone) ?? []
+        let last = String(decoding: file.split(separator: 0x0a).last ?? [], as: UTF8.self)
+        guard let rule = TimeZoneRule(last) else {
             throw Self.invalid(
                 ServiceLabel.zone,
                 "this manager's tzdata has no such zone",
                 example: "Europe/Berlin"
             )
         }
-        return rule
+        let changes = "\(ZoneChanges(file: file, beside: rule))"
+        return (last, changes == "" ? nil : changes)
     }
 
     private func checkVolumes(of spec: ServiceSpec) throws(DockerFault) {
@@ -169,7 +176,7 @@ extension SpecReview {
     /// Warnings about labels that look like Waggle's and have no effect.
     func unknownLabels(in spec: ServiceSpec) -> [String] {
         let own = spec.annotations.labels
-        let hidden = [ServiceLabel.zoneRule, ServiceLabel.taskDevices]
+        let hidden = [ServiceLabel.zoneRule, ServiceLabel.zoneChanges, ServiceLabel.taskDevices]
         let misplaced = (spec.task.container?.labels ?? Labels()).unknown(
             besides: Self.containerLabels + hidden
         )

@@ -148,6 +148,7 @@ struct NodeSteps: Sendable {
         choices.availability = new.availability
         choices.subnetBits = new.subnetBits
         choices.vxlanPort = new.vxlanPort
+        choices.root = new.root
         let (pools, gateway) =
             new.addressPools.isEmpty
             ? try await host.chooseSubnets(bits: new.subnetBits) : (new.addressPools, nil)
