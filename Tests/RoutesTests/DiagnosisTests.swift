@@ -111,7 +111,8 @@ struct DiagnosisTests {
         finds("n1: too old. install another") {
             $0.machine.engineProblem = "too old; install another"
         }
-        finds("Linux 5.10.0 is too old") { $0.machine.kernel = "5.10.0" }
+        // RHEL 9 has what Waggle needs, whatever its version says.
+        skips(nil) { $0.machine.kernel = "5.14.0-503.el9.x86_64" }
         finds("cannot create VXLAN") { $0.machine.hasVXLAN = false }
         finds("ip does not run") { $0.machine.hasIPRoute = false }
         finds("nft does not run") { $0.machine.nftables = nil }

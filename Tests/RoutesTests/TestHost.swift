@@ -83,5 +83,6 @@ final class TestHost: ServingHost, NodeNetworks {
         return machine
     }
 
+    var gatewaySubnet: CIDR? { nil }
     func upstreams() -> UpstreamRoutes { routes.value }
 }

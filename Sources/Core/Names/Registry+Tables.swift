@@ -174,7 +174,8 @@ extension Registry {
         let subnets = sandbox.networks.map { networks[$0]?.subnets ?? [] }
         // An address on a network of the sandbox may be reachable only from there.
         func isNear(_ choice: UpstreamChoice) -> Bool {
-            subnets.contains { $0.contains { $0.contains(choice.address.address) } }
+            choice.fromSandbox && hasNamespace && choice.address.address.isLoopback
+                || subnets.contains { $0.contains { $0.contains(choice.address.address) } }
         }
         func group(_ choices: [UpstreamChoice]) -> UpstreamGroup {
             let asked = sandbox.isInternal ? choices.filter(isNear) : choices

@@ -198,11 +198,9 @@ package struct TaskPlan: Sendable {
             return [UpstreamChoice(engine, fromSandbox: true)]
         }
         let servers = standalone?.setup.servers ?? spec.container?.dns?.nameservers ?? []
-        return servers.compactMap { IPAddress($0) }.map { server in
-            UpstreamChoice(
-                SocketEndpoint(address: server, port: 53),
-                fromSandbox: !server.isLoopback
-            )
+        // A loopback address means the container's own, where 127.0.0.11 is this resolver.
+        return servers.compactMap { IPAddress($0) }.filter { $0 != ResolvConf.ownAddress }.map {
+            UpstreamChoice(SocketEndpoint(address: $0, port: 53), fromSandbox: true)
         }
     }
 

@@ -180,6 +180,8 @@ extension Configuration {
         package var publish: [CIDR]
         /// Whether a machine that is no router forwards only the packets of containers.
         package var limitsForwarding: Bool
+        /// The subnet of the gateway bridge; nil if the daemon chooses.
+        package var gatewaySubnet: CIDR?
     }
 
     /// Settings of the metrics server.

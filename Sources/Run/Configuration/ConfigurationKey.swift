@@ -55,6 +55,7 @@ struct ConfigurationKey {
         ConfigurationKey("overlay.balance", .truth),
         ConfigurationKey("overlay.publish", .list),
         ConfigurationKey("overlay.limitForwarding", .truth),
+        ConfigurationKey("overlay.gatewaySubnet", .text),
         ConfigurationKey("metrics.listen", .textOrNull),
         ConfigurationKey("metrics.nameSample", .number),
         ConfigurationKey("log.level", .text, flag: "--log-level"),

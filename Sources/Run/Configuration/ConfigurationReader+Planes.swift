@@ -92,12 +92,17 @@ extension ConfigurationReader {
         let isGiven = reader.value("publish") != nil
         let wanted = "subnets such as 10.9.0.0/16, or 0.0.0.0/0 and ::/0 for all addresses"
         let publish = try reader.list("publish", as: wanted) { CIDR($0) }
+        let gateway = try reader.parsed("gatewaySubnet", as: "an IPv4 subnet from /8 to /28") {
+            text in
+            CIDR(text).flatMap { !$0.network.isV6 && (8...28).contains($0.prefixBits) ? $0 : nil }
+        }
         try reader.finish()
         let everywhere = CIDR(around: .v4(IPv4Address(0)), prefixBits: 0).map { [$0] } ?? []
         return Configuration.Overlay(
             balances: balances,
             publish: isGiven ? publish : everywhere,
-            limitsForwarding: limitsForwarding
+            limitsForwarding: limitsForwarding,
+            gatewaySubnet: gateway
         )
     }
 

@@ -23,9 +23,11 @@ extension ControlState {
     /// Starts what a configuration and the state directory ask for.
     ///
     /// `inherited`: sockets that the service manager kept from an earlier process.
+    /// `engineServers`: needed before the first query of a running task.
     static func start(
         _ configuration: Configuration,
         inherited: [InheritedSocket],
+        engineServers: [String] = [],
         logger: Logger
     ) throws -> ControlState {
         let now = Clock.now()
@@ -35,7 +37,8 @@ extension ControlState {
         let dns = configuration.dns
         let seed = KernelRandom.uint64()
         let shares = DescriptorShares(limit: Host.descriptorsMax)
-        let host = try ContainerHost(files: files, inherited: inherited, logger: logger)
+        var host = try ContainerHost(files: files, inherited: inherited, logger: logger)
+        host.upstreams.engineServers = engineServers.compactMap { IPAddress($0) }
         let zone = try zone(dns, logger)
         let server = try NameServer(limits: limits(configuration, shares, seed: seed))
         var queryLog: QueryLogWriter?
@@ -233,6 +236,14 @@ extension ControlState {
                 .init(name: rule.domain, upstreams: rule.upstreams)
             }
         )
+    }
+
+    /// Forwards to the engine's servers, unless the configuration names others.
+    mutating func follow(engineServers texts: [String]) {
+        let servers = texts.compactMap { IPAddress($0) }
+        if servers == host.upstreams.engineServers { return }
+        host.upstreams.engineServers = servers
+        rereadHostUpstreams()
     }
 
     /// Watches the host's resolv.conf from now on if the configuration names no upstreams.

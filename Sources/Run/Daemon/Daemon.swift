@@ -1,3 +1,4 @@
+import Agent
 import Base
 import ClusterPort
 package import Configuration
@@ -49,11 +50,18 @@ package struct Daemon: Sendable {
         HTTPClient.prepare()
         for warning in configuration.warnings { logger.warning("\(warning)") }
         let configuration = self.configuration
+        let engine = configuration.engine.socketPath(besides: sockets.paths)
+        let servers =
+            (isMember ? engine : nil).map { EngineSettings(ofDockerdAt: $0).dnsServers } ?? []
         let loop = try await ControlLoop.start {
-            try ControlState.start(configuration, inherited: inherited, logger: logger)
+            try ControlState.start(
+                configuration,
+                inherited: inherited,
+                engineServers: servers,
+                logger: logger
+            )
         }
         let gossip = GossipControl(loop: loop, logger: logger)
-        let engine = configuration.engine.socketPath(besides: sockets.paths)
         let swarm: SwarmService<SwarmHost>
         do {
             // A member of a swarm gossips once the swarm has told its networks' ids.
@@ -177,7 +185,7 @@ package struct Daemon: Sendable {
         let docker = DockerRoutes(swarm: swarm, access: access)
         let backups = SwarmRoutes(swarm: swarm, access: access)
         @Sendable func isLocal(_ request: APIRequest) -> Bool {
-            request.path.first == WaggleRoute.prefix.first
+            request.path.first == WaggleRoute.prefix.first && !DockerRoutes.isImport(request)
         }
         let handler = APIExchangeHandler(
             bodyMode: { request in

@@ -22,6 +22,11 @@ package struct DockerRoutes: Sendable {
         remote = RemoteTasks(swarm)
     }
 
+    /// Whether it is one of Waggle's own routes that is answered like Docker's.
+    package static func isImport(_ request: APIRequest) -> Bool {
+        request.path.starts(with: DockerRoute.importPrefix)
+    }
+
     /// How the server has to read the body of a request.
     package static func bodyMode(of request: APIRequest) -> APIBodyMode {
         let route = DockerRoute(method: request.method, path: request.path)
@@ -47,7 +52,8 @@ package struct DockerRoutes: Sendable {
     }
 
     private func decide(_ request: ClientRequest, _ input: APIInput) async -> APIAnswer {
-        let docker = request.docker
+        let pin = await DigestPin(request, swarm.engine)
+        let docker = pin.request
         let manager = swarm.manager
         var state = manager?.state ?? ClusterState()
         var isOutdated = false
@@ -75,7 +81,8 @@ package struct DockerRoutes: Sendable {
         switch answer {
         case .reply(let reply): return whole(reply)
         case .propose(let commands, let reply):
-            return whole(await propose(commands, isRemoval: docker.method == "DELETE", reply))
+            let reply = await propose(commands, isRemoval: docker.method == "DELETE", reply)
+            return whole(pin.completing(reply))
         case .order(let order): return whole(await swarm.execute(order))
         case .logs(let request):
             guard let manager else {

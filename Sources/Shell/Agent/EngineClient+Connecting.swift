@@ -18,6 +18,9 @@ extension EngineClient {
             let info = try await engine.get("/info")
             let swarm = info["Swarm"]?["LocalNodeState"]?.stringValue ?? ""
             if swarm != "inactive", !swarm.isEmpty { throw EngineProblem.inSwarm(state: swarm) }
+            if info["SecurityOptions"]?.arrayValue?.contains("name=rootless") == true {
+                throw EngineProblem.rootless
+            }
             engine.settings = EngineSettings(info: info, version: answer)
             engine.settings.readProcess(
                 named: engine.isPodman ? "podman" : "dockerd",
@@ -159,6 +162,7 @@ package enum EngineProblem: Error, Hashable, Sendable, CustomStringConvertible {
     case foreign(path: String)
     case oldPodman(version: String)
     case ourselves
+    case rootless
     case tooNew(oldest: APIVersion)
     case inSwarm(state: String)
 
@@ -169,10 +173,12 @@ package enum EngineProblem: Error, Hashable, Sendable, CustomStringConvertible {
         case .oldPodman(let version):
             "podman \(version) is too old; install version \(Podman.oldest) or a newer one"
         case .ourselves: "the socket of the container engine leads back to this daemon"
+        case .rootless:
+            "the container engine is rootless, so its containers cannot get networks of the swarm; use one that runs as root"
         case .tooNew(let oldest):
             "the container engine needs API version \(oldest), which this node does not support yet"
         case .inSwarm(let state):
-            "the container engine is itself in a swarm (\(state)); run `docker swarm leave` there"
+            "the container engine is itself in a swarm (\(state)); move that swarm with `waggle import save`, or run `docker swarm leave` there"
         }
     }
 }

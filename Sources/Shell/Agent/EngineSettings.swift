@@ -12,6 +12,7 @@ package struct EngineSettings: Hashable, Sendable {
     package private(set) var hasInitProgram = false
     /// Whether containers get an init process unless they say otherwise.
     package private(set) var usesInit = false
+    package private(set) var dnsServers: [String] = []
     package private(set) var dnsSearch: [String] = []
     package private(set) var dnsOptions: [String] = []
     /// The addresses for `host-gateway`; empty for that of the default bridge.
@@ -23,6 +24,9 @@ package struct EngineSettings: Hashable, Sendable {
 
     /// The settings of an engine that has said nothing.
     package init() {}
+
+    /// What a running dockerd's flags and `daemon.json` tell, before it has been asked anything.
+    package init(ofDockerdAt socket: String) { readProcess(named: "dockerd", at: socket) }
 
     /// Reads the answers to `/info` and `/version`.
     init(info: JSONValue, version: JSONValue) {
@@ -42,6 +46,7 @@ package struct EngineSettings: Hashable, Sendable {
             (Self.values(of: flag, in: words) + keys.flatMap(texts)).filter { !$0.isEmpty }
         }
         usesInit = file["init"] == true || words.contains("--init") || words.contains("--init=true")
+        dnsServers = values("--dns", "dns")
         dnsSearch = values("--dns-search", "dns-search")
         dnsOptions = values("--dns-opt", "dns-opts")
         hostGateways = values("--host-gateway-ip", "host-gateway-ip", "host-gateway-ips")

@@ -19,6 +19,8 @@ package struct HostUpstreams: Sendable {
     /// When the file is to be read again; nil while nothing has happened to it.
     package private(set) var due: Moment?
     private var latest: Moment?
+    /// `dns` of the engine's `daemon.json`, which counts before the file.
+    package var engineServers: [IPAddress] = []
 
     package init(path: String = Self.file, logger: Logger) {
         self.path = path
@@ -27,6 +29,9 @@ package struct HostUpstreams: Sendable {
 
     /// The upstreams that the C library would ask; nil when the file cannot be read.
     package func read() -> [UpstreamChoice]? {
+        if !engineServers.isEmpty {
+            return engineServers.map { UpstreamChoice(SocketEndpoint(address: $0, port: 53)) }
+        }
         do throws(SystemError) {
             return upstreams(SavedText.text(try TextFile.bytes(path: path, bytesMax: 1 << 20)))
         } catch {

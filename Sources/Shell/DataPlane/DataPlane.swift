@@ -58,22 +58,18 @@ package final class DataPlane: Sendable {
 
     /// Makes the gateway bridge, unless it is there, and returns it.
     ///
-    /// For each start of a member. `taken`: blocks that the networks of the swarm and of the engine
-    /// have; the machine's routes are avoided too. `former`: the subnet to use if it is free.
+    /// For each start of a member. The machine's routes are avoided.
     @discardableResult
     package func makeGateway(
-        besides taken: [CIDR] = [],
-        former: CIDR? = nil,
+        _ choice: GatewayChoice = GatewayChoice(),
         mtu: Int = 1500
     ) async throws(OverlayProblem) -> GatewayBridge {
         let reader = KernelReader(settings: settings)
         let found = await onThread { () throws(OverlayProblem) -> GatewayBridge in
             if let gateway = try reader.gateway() { return gateway }
-            let taken = try reader.routes() + taken
-            let subnet = AddressPools.gatewaySubnet(besides: taken, former: former)
+            let subnet = choice.subnet(besides: try reader.routes())
             guard let gateway = subnet.flatMap({ GatewayBridge(subnet: $0, mtu: mtu) }) else {
-                let reason = "no private subnet is left: remove a route to 172.16.0.0/12"
-                throw OverlayProblem(.gateway, reason)
+                throw OverlayProblem(.gateway, choice.shortage)
             }
             return gateway
         }

@@ -394,6 +394,10 @@ int waggle_enter_network_namespace(int descriptor) {
     return setns(descriptor, CLONE_NEWNET) == 0 ? 0 : -errno;
 }
 
+int waggle_enter_new_network_namespace(void) {
+    return unshare(CLONE_NEWNET) == 0 ? 0 : -errno;
+}
+
 // Unmounts `target` if it is a deleted socket; `descriptors` is this process's /proc/self/fd.
 static int unmount_deleted_socket(int descriptors, int root, const char *target) {
     int old = openat(root, target, O_PATH | O_NOFOLLOW | O_CLOEXEC);

@@ -31,6 +31,23 @@ package enum NetworkNamespace {
         return try outcome.get()
     }
 
+    /// Runs `body` on a new thread inside an empty namespace, which ends with it.
+    ///
+    /// Programs that it starts are there too. Needs CAP_SYS_ADMIN.
+    package static func insideNew<Value: Sendable>(
+        _ body: @escaping @Sendable () -> Value
+    ) throws(SystemError) -> Value {
+        let box = Box<Value>(Mutex(nil))
+        try PinnedThread(name: "waggle-netns") {
+            let code = waggle_enter_new_network_namespace()
+            let result: Result<Value, SystemError> =
+                code == 0 ? .success(body()) : .failure(SystemError("unshare", code: -code))
+            box.value.withLock { $0 = result }
+        }.join()
+        return try (box.value.withLock { $0 } ?? .failure(SystemError("unshare", code: ECANCELED)))
+            .get()
+    }
+
     /// The namespace in which a socket was opened; the socket keeps it alive.
     ///
     /// Needs CAP_NET_ADMIN there.

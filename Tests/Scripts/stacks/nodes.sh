@@ -1,9 +1,9 @@
 # shellcheck shell=bash
 # Nodes for the scenarios: node1 is the manager at 192.0.2.1, node2 a worker at 192.0.2.2. The scenario itself is a client
 # at 192.0.2.254, in a network namespace with no other interface, and `docker` talks to the manager.
-# A scenario whose settings.sh sets `machines` gets so many nodes, and no swarm.
+# A scenario whose settings.sh sets `machines` gets so many nodes, and no swarm; `engine_flags` are for dockerd.
 declare images machines root waggle work
-declare -a daemons engines
+declare -a daemons engines engine_flags
 
 on() { docker -H "unix://$work/$1/waggle.sock" "${@:2}"; }
 waggle_on() { WAGGLE_SOCKET=$work/$1/waggle.sock "$waggle" "${@:2}"; }
@@ -36,7 +36,7 @@ start_nodes() {
         mount -t tmpfs -o size=512m,mode=700 state "/run/state$n"
         # The engine takes `stop` and `start` from this file, and runs until its standard input ends.
         touch "$work/$n/orders"
-        "$root/fixtures/docker/engine" "node$n" "$work/$n/engine" networks < <(tail -f --pid $$ "$work/$n/orders") &> "$work/$n/ready" &
+        "$root/fixtures/docker/engine" "node$n" "$work/$n/engine" networks "${engine_flags[@]}" < <(tail -f --pid $$ "$work/$n/orders") &> "$work/$n/ready" &
         engines[n]=$!
         eventually "dockerd runs on node$n" grep -q ready "$work/$n/ready"
         ip link add "port$n" up master lan type veth peer name eth0 netns "node$n"

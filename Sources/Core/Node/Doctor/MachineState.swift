@@ -27,6 +27,7 @@ package struct MachineState: Hashable, Sendable, Codable {
     package var version = ""
     /// Such as `6.1.0-28-amd64`.
     package var kernel = ""
+    /// From an older node; a newer one has it in `known`.
     package var hasVXLAN = true
     /// What `nft --version` prints; nil if it does not run.
     package var nftables: String?
@@ -66,13 +67,6 @@ package struct MachineState: Hashable, Sendable, Codable {
             let listed = NodeProblem(.engine, engineProblem).finding
             add(.engine, listed.problem, fix: engineFix ?? listed.fix)
         }
-        if Self.isOlder(kernel, than: [5, 16]) {
-            add(
-                .kernel,
-                "Linux \(kernel) is too old for the routing mesh",
-                fix: "install Linux 5.16 or newer"
-            )
-        }
         if !hasIPRoute {
             add(.tools, "ip does not run", fix: "install iproute2")
         } else if !hasVXLAN {
@@ -82,13 +76,7 @@ package struct MachineState: Hashable, Sendable, Codable {
                 fix: "install the kernel's module vxlan"
             )
         }
-        if nftables.map({ Self.isOlder($0, than: [1, 0]) }) ?? true {
-            add(
-                .tools,
-                "nft does not run, or is older than 1.0",
-                fix: "install nftables 1.0 or newer"
-            )
-        }
+        if nftables == nil { add(.tools, "nft does not run", fix: "install nftables") }
         for server in silentUpstreams.compactMap({ SocketEndpoint($0) }) {
             var check = UpstreamCheck(server, domain: nil)
             check.result = .silent
@@ -185,11 +173,5 @@ package struct MachineState: Hashable, Sendable, Codable {
 
     private static func line(_ commands: [String]) -> String? {
         commands.isEmpty ? nil : commands.joined(separator: " && ")
-    }
-
-    /// Compares the first numbers in a text; one without numbers is not older.
-    private static func isOlder(_ text: String, than wanted: [Int]) -> Bool {
-        let numbers = text.split { !$0.isNumber }.prefix(wanted.count).compactMap { Int($0) }
-        return !numbers.isEmpty && numbers.lexicographicallyPrecedes(wanted)
     }
 }

@@ -22,9 +22,9 @@ enum MachineFacts {
         return machine
     }
 
-    /// The last line of a time zone's file, which is its rule for the future.
+    /// The file of a time zone; nil if there is none.
     @Sendable
-    static func zoneRule(_ name: String) -> String? {
+    static func zoneFile(_ name: String) -> [UInt8]? {
         guard
             name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "/_+-".contains($0)) }),
             let bytes = try? TextFile.bytes(
@@ -33,7 +33,7 @@ enum MachineFacts {
             ),
             bytes.starts(with: "TZif".utf8)
         else { return nil }
-        return bytes.split(separator: 0x0a).last.map { String(decoding: $0, as: UTF8.self) }
+        return bytes
     }
 
     private static func text(_ path: String) -> String {

@@ -26,6 +26,7 @@ final class MemberNetworks: NodeNetworks {
     private let around: SwarmHost.Surroundings
     /// The data plane's restorations that were logged.
     private let restorations = Atomic(0)
+    private let missing = Mutex<MachineFeatures.Missing?>(nil)
     private let knownClashes = Mutex<(all: [OverlayProblem], until: Moment)>(([], .zero))
 
     init(_ node: RunningNode, _ around: SwarmHost.Surroundings) {
@@ -40,6 +41,7 @@ final class MemberNetworks: NodeNetworks {
     var hooks: AgentHooks { tasks.hooks }
     var problem: String? { tasks.problem }
     var standalone: StandaloneContainers { tasks.standalone }
+    var missingFeature: MachineFeatures.Missing? { missing.withLock { $0 } }
     private var logger: Logger { around.logger }
     /// It differs from those of other nodes, and stays when the node's address changes.
     private var meshKey: String { "mesh.\(node.id)" }
@@ -47,6 +49,7 @@ final class MemberNetworks: NodeNetworks {
     func describe(_ description: inout NodeDescription) {
         encryption.describe(&description, at: node.member?.tunnel)
         description.dataPathAddress = node.member?.tunnel.map { "\($0)" }
+        description.networkProblem = missingFeature.map { ($0.isOnlyMesh, $0.reason) }
         description.devices = around.devices.offered
         description.brokenPaths = Set(paths.broken.keys.map(\.node)).sorted().map { "\($0)" }
     }
@@ -137,8 +140,14 @@ final class MemberNetworks: NodeNetworks {
     private func lookAgain() async throws {
         try await followTunnel()
         await prepareEncryption()
+        if missingFeature != nil { await tryFeatures() }
         storeGatewaySubnet()
         tasks.names.declareServices()
+    }
+
+    private func tryFeatures() async {
+        let found = await onThread { MachineFeatures.missing() }
+        missing.withLock { $0 = found }
     }
 
     private func followTunnel() async throws {
@@ -225,6 +234,7 @@ final class MemberNetworks: NodeNetworks {
                 metadata: ["why": "\(error)"]
             )
         }
+        async let trial: Void = tryFeatures()
         do {
             let hasRebooted = try await !plane.hasGateway()
             try await makeGateway(besides: orders.swarm?.addressPools ?? [], isNew: hasRebooted)
@@ -235,23 +245,26 @@ final class MemberNetworks: NodeNetworks {
             tasks.readiness.publish(.init(problem: "\(error)"))
             throw error
         }
+        await trial
     }
 
     /// After a restart of the machine, the engine's bridges may not have their routes yet.
     private func makeGateway(besides pools: [CIDR], isNew: Bool) async throws {
         let former = around.folder.gatewaySubnet
-        var taken = pools
+        var choice = GatewayChoice()
         if isNew {
             // Without a stored subnet, it is worth waiting for an engine that has no socket yet.
-            taken += await around.engine.subnets(
+            choice = await around.engine.gatewayChoice(
                 within: Self.engineTimeout,
                 waitsForSocket: former == nil
             )
             try Task.checkCancellation()
         }
-        let subnet = try await plane.makeGateway(besides: taken, former: former).address.subnet
+        (choice.former, choice.swarmPools) = (former, pools)
+        choice.configured = around.overlay.value.gatewaySubnet
+        let subnet = try await plane.makeGateway(choice).address.subnet
         if subnet == former { return }
-        if let former {
+        if let former, choice.configured == nil {
             logger.warning("the gateway bridge moved from \(former), which is in use, to \(subnet)")
         }
         storeGatewaySubnet()

@@ -1,4 +1,5 @@
 import Base
+import Configuration
 import DataPlane
 import Names
 import Node
@@ -35,11 +36,14 @@ extension SwarmHost: ServingHost {
         return await networks.clashes(isThorough: isThorough).map {
             NodeProblem(.subnets, networks.named($0))
         }
+            + [networks.missingFeature].compactMap { $0.map { NodeProblem(.kernel, $0.text) } }
             + rules.map { NodeProblem(.firewall, $0) }
             + networks.plane.takenPorts.prefix(20).map { NodeProblem(.mesh, "\($0)") }
             + networks.paths.problems.map { NodeProblem(.vxlan, $0) }
             + networks.tasks.gates.problems.map { NodeProblem(.node, $0) }
     }
+
+    var gatewaySubnet: CIDR? { around.overlay.value.gatewaySubnet }
 
     func readMachine(directories: [String], address: IPAddress?) -> MachineState {
         MachineReader.read(directories: directories, address: address)

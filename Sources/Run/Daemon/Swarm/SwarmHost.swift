@@ -57,10 +57,12 @@ final class SwarmHost: NodeHost {
     }
 
     func chooseSubnets(bits: Int) async throws -> (pools: [CIDR], gateway: CIDR?) {
-        var taken = try await DataPlane().routes() + around.engine.subnets(within: .seconds(1))
+        let routes = try await DataPlane().routes()
+        var choice = await around.engine.gatewayChoice(within: .seconds(1))
+        choice.configured = around.overlay.value.gatewaySubnet
         // The gateway bridge takes a subnet that the networks must not get.
-        let gateway = runsTasks ? AddressPools.gatewaySubnet(besides: taken) : nil
-        if let gateway { taken.append(gateway) }
+        let gateway = runsTasks ? choice.subnet(besides: routes) : nil
+        let taken = routes + choice.engineSubnets + [gateway].compactMap { $0 }
         return (AddressPools.pools(besides: taken, subnetBits: bits), gateway)
     }
 
@@ -90,6 +92,7 @@ final class SwarmHost: NodeHost {
                 )
             }
         }
+        try? around.loop.later { $0.follow(engineServers: []) }
         // The configured gossip goes on if the node never took part in the swarm's.
         if node != nil || around.gossip.service == nil { await around.gossip.leave() }
     }

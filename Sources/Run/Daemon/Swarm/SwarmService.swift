@@ -94,7 +94,7 @@ final class SwarmService<Machine: ServingHost>: LocalNode {
         node.machine.engineProblem = engine.problem
         node.machine.engineHeaders = engine.features
         node.containers = containers
-        node.zoneRule = MachineFacts.zoneRule
+        node.zoneFile = MachineFacts.zoneFile
         let status = driver.status
         let orders = status.parts?.node.orders.value ?? NodeOrders()
         if let member = status.phase.activeMember {

@@ -113,7 +113,11 @@ final class TaskConnections: Sendable {
             )
         }
         hooks.release = { [self] in try await release($0, $1, isClosed: $2, $3) }
-        hooks.connected = { [self] engine in try await standalone.find(in: engine) }
+        hooks.connected = { [self] engine in
+            let servers = engine.settings.dnsServers
+            try await around.loop.perform { $0.follow(engineServers: servers) }
+            try await standalone.find(in: engine)
+        }
         hooks.settled = { [self] id, report in standalone.note(report, of: id) }
         return hooks
     }

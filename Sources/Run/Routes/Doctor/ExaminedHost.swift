@@ -6,6 +6,8 @@ package import Node
 package protocol ExaminedHost: Sendable {
     /// The kernel, the tools, the firewall and these directories' disks; it may block.
     func readMachine(directories: [String], address: IPAddress?) -> MachineState
+    /// `overlay.gatewaySubnet`.
+    var gatewaySubnet: CIDR? { get }
     /// The servers to which the resolver forwards queries.
     func upstreams() async -> UpstreamRoutes
     /// The members that are alive, by their addresses; nil unless the swarm's gossip runs.

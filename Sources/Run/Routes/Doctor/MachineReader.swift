@@ -1,4 +1,5 @@
 package import Base
+import DataPlane
 import FoundationEssentials
 import LinuxSystem
 package import Node
@@ -10,12 +11,8 @@ package enum MachineReader {
         machine.kernel = text("/proc/sys/kernel/osrelease").filter { !$0.isNewline }
         machine.nftables = output("nft --version")
         machine.hasIPRoute = output("ip -Version") != nil
-        // The namespace and its interface end with the command.
-        machine.hasVXLAN =
-            !Host.isRoot
-            || output("unshare --net ip link add probe type vxlan id 1 dstport 4789") != nil
-            // If that fails too, the cause is not the kernel's VXLAN.
-            || output("unshare --net ip link set lo up") == nil
+        machine.known =
+            MachineFeatures.missing().map { [NodeProblem(.kernel, $0.text).finding] } ?? []
         let own = (try? NetworkInterfaces.addresses())?.first { $0.address == address }
         if let name = own?.interface, FirewallChain.isPlain(name[...]) { machine.interface = name }
         let rules = output("nft --terse list ruleset") ?? ""

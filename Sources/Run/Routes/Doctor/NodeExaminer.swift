@@ -57,9 +57,16 @@ struct NodeExaminer: Sendable {
         let hasTools = machine.hasIPRoute && machine.nftables != nil
         let explained: [Finding.Check] =
             (machine.engineProblem == nil ? [] : [.engine])
-            + (hasTools ? [] : [.subnets, .firewall])
+            + (hasTools ? [] : [.subnets, .firewall]) + [.kernel]
         let problems = await swarm.problems(of: swarm.node(), isThorough: true)
-        machine.known = problems.filter { !explained.contains($0.check) }.map(\.finding)
+        machine.known += problems.filter { !explained.contains($0.check) }.map(\.finding)
+        if let subnet = swarm.running.paths?.plane.tables.gateway?.address.subnet {
+            var choice = GatewayChoice()
+            choice.configured = host.gatewaySubnet
+            if engine.problem == nil { choice.enginePools = await swarm.engine.addressPools() }
+            machine.known +=
+                choice.objection(to: subnet).map { [NodeProblem(.subnets, $0).finding] } ?? []
+        }
         return machine
     }
 

@@ -1,9 +1,10 @@
 import Agent
-package import Base
+import Base
 package import DockerWire
 import HTTPClient
 import JSONWire
 import LinuxSystem
+package import Overlay
 import SwarmCore
 import Synchronization
 
@@ -124,19 +125,40 @@ package actor EngineLink {
         throw DockerFault(503, "no container engine: \(problem)")
     }
 
-    /// The subnets of the engine's own networks; empty if it does not answer in time.
+    /// The engine's networks and address pools; none if it does not answer in time.
     ///
     /// `waitsForSocket`: whether to wait for an engine that has not opened its socket yet.
-    package func subnets(within limit: Duration, waitsForSocket: Bool = false) async -> [CIDR] {
+    package func gatewayChoice(
+        within limit: Duration,
+        waitsForSocket: Bool = false
+    ) async -> GatewayChoice {
+        var choice = GatewayChoice()
         let end = ContinuousClock.now + limit
         while waitsForSocket, ContinuousClock.now < end,
             (try? await proxy(within: .seconds(1))) == nil
         {
             // Nothing announces a new socket file, so this polls until it is cancelled.
-            guard (try? await Task.sleep(for: .milliseconds(250))) != nil else { return [] }
+            guard (try? await Task.sleep(for: .milliseconds(250))) != nil else { return choice }
         }
-        let engine = try? await proxy(within: max(end - .now, .seconds(1)))
-        return await engine?.subnets().compactMap { CIDR($0) } ?? []
+        guard let engine = try? await proxy(within: max(end - .now, .seconds(1))) else {
+            return choice
+        }
+        choice.engineSubnets = await engine.subnets().compactMap { CIDR($0) }
+        choice.enginePools = await addressPools()
+        return choice
+    }
+
+    /// `default-address-pools` of `daemon.json`; empty if the engine has its defaults.
+    func addressPools() async -> [GatewayChoice.Pool] {
+        let info = await (try? proxy(within: .seconds(1)))?.call(
+            "GET",
+            ["info"],
+            within: .seconds(10)
+        ).json
+        return (info?["DefaultAddressPools"]?.arrayValue ?? []).compactMap { pool in
+            pool["Base"]?.stringValue.flatMap { CIDR(loose: $0) }
+                .flatMap { GatewayChoice.Pool(base: $0, bits: pool["Size"]?.intValue ?? 0) }
+        }
     }
 
     private func connect(within limit: Duration) async -> Result<EngineProxy, EngineProblem>? {

@@ -103,6 +103,9 @@ int waggle_raise_loopback(void);
 int waggle_mtu_of_address(uint32_t address);
 // setns(2) for a network namespace; returns 0 or -errno.
 int waggle_enter_network_namespace(int descriptor);
+
+/// Moves the calling thread into an empty network namespace; returns 0 or -errno.
+int waggle_enter_new_network_namespace(void);
 // Mounts `source` at `target`, in place of a socket that was deleted. `target` is relative to `root`
 // in the mount namespace `namespace`, which the calling thread enters for good. Returns 0 or -errno.
 int waggle_replace_socket_mount(const char *source, int namespace, int root, const char *target,
