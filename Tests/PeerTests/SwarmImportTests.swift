@@ -56,6 +56,74 @@ struct SwarmImportTests {
         }
     }
 
+    @Test("a file with a key brings the secrets and the encrypted ingress; doubts are named")
+    func withKey() async throws {
+        let folder = try Folder()
+        defer { folder.remove() }
+        let (file, key) = (
+            folder.file("old"), try folder.write("key", String(repeating: "k", count: 32))
+        )
+        let secret = try folder.write("value", "correct horse")
+        try await SwarmSession.run(
+            engineHasNetworks: true,
+            prepare: { engine in
+                let docker = "docker -H unix://\(engine.socketPath)"
+                let script = """
+                    set -e
+                    \(docker) swarm init --advertise-addr 127.0.0.1 --autolock
+                    \(docker) secret create password \(secret)
+                    echo y | \(docker) network rm ingress
+                    for _ in $(seq 100); do \(docker) network inspect ingress || break; sleep 0.1; done
+                    \(docker) network create -d overlay --ingress --opt encrypted --subnet 10.88.0.0/24 mesh
+                    create="\(docker) service create -d --no-resolve-image --stop-signal KILL"
+                    $create --name web --secret password --mount target=/cache box:1 sleep 999
+                    $create --name odd --replicas 0 -p 99:99/sctp box:1
+                    """
+                try #require(try await Harness.run(["bash", "-c", script]).status == 0)
+                let save = [
+                    Executable.path, "import", "save", "--from", engine.socketPath, "--key-file",
+                    key,
+                ]
+                let saved = try await Harness.run(save + [file])
+                #expect(saved.status == 0 && !"\(saved)".contains("not found"), "\(saved)")
+                for note in [
+                    "service odd: refused", "anonymous volume at /cache",
+                    "network mesh: Waggle encrypts",
+                ] {
+                    #expect("\(saved)".contains(note), "\(saved)")
+                }
+                let root = try await Harness.require("\(docker) info -f {{.DockerRootDir}}").text
+                _ = try await Harness.require(
+                    "mv \(root)/swarm/raft/wal-v3-encrypted \(root)/swarm/gone"
+                )
+                let doubtful = try await Harness.run(save + [file + "2"])
+                #expect(
+                    "\(doubtful)".contains("secret password: its value was not found"),
+                    "\(doubtful)"
+                )
+                _ = try await engine.docker("swarm", "leave", "--force")
+            }
+        ) { session in
+            try await session.done("swarm init --advertise-addr 127.0.0.1")
+            let closed = try await session.node.waggle(["import", "create", file])
+            #expect("\(closed)".contains("is encrypted"), "\(closed)")
+            let made = try await session.node.waggle(["import", "create", file, "--key-file", key])
+            #expect(
+                made.status == 1 && "\(made)".contains("1 of them could not be created"),
+                "\(made)"
+            )
+            #expect(await session.runs("web", 1, image: "box:1"))
+            let container = try await session.container("web.1.")
+            #expect(
+                try await session.done("exec \(container) cat /run/secrets/password")
+                    == "correct horse"
+            )
+            let mesh = try await session.done("network inspect mesh")
+            #expect(mesh.contains("10.88.0.0/24") && mesh.contains("encrypted"), "\(mesh)")
+            #expect(try await session.done("swarm unlock-key -q").hasPrefix("SWMKEY-1-"))
+        }
+    }
+
     private func shown(on engine: LocalEngine) async throws -> [String] {
         var shown: [String] = []
         for line in Self.specs {

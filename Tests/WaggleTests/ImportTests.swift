@@ -69,3 +69,48 @@ struct ImportTests {
         #expect(fault.map { "\($0)".contains(reason) } == true)
     }
 }
+
+@Suite("Where the tasks of Docker's swarm were")
+struct ImportHistoryTests {
+    /// Each task as `ID SLOT NODE STATE SECONDS`; those that are `ready` have a container too.
+    private func history(_ tasks: [String], mode: String = "Replicated") -> [String] {
+        let spec: JSONValue = [
+            "Name": "db", "Mode": .object([JSONMember(mode, [:])]),
+            "TaskTemplate": ["ContainerSpec": ["Mounts": [["Source": "data", "Type": "volume"]]]],
+        ]
+        let shown = tasks.map { line -> JSONValue in
+            let words = line.split(separator: " ").map { JSONValue.string(String($0)) }
+            return [
+                "ID": words[0], "ServiceID": "s", "Slot": words[1], "NodeID": words[2],
+                "Status": ["State": words[3], "ContainerStatus": ["ContainerID": "c"]],
+                "CreatedAt": .string("2026-01-01T00:00:\(words[4].stringValue ?? "")Z"),
+            ]
+        }
+        let saved = SavedSwarm(
+            [.services: [["ID": "s", "Spec": spec]]],
+            swarm: [:],
+            info: [:],
+            nodes: [],
+            tasks: .array(shown)
+        )
+        return (saved.json["history"]?["db"]?["Tasks"]?.arrayValue ?? []).map { task in
+            ["NodeID", "State"].compactMap { task[$0]?.stringValue }.joined(separator: " ")
+        }
+    }
+
+    @Test("it is the node on which a slot runs, or last ran")
+    func places() {
+        #expect(history(["a 1 n1 running 01", "b 1 n2 ready 02"]) == ["n1"])
+        #expect(
+            history(["a 1 n1 failed 01.15", "b 1 n2 shutdown 01.1", "c 1 n3 ready 02"]) == ["n1"]
+        )
+        #expect(
+            history(["a 1 n1 shutdown 01", "b 1 n2 complete 01.5", "c 2 n3 rejected 01"]) == [
+                "n2 complete"
+            ]
+        )
+        #expect(
+            history(["a 0 n1 running 01", "b 0 n2 failed 01"], mode: "Global") == ["n2 failed"]
+        )
+    }
+}

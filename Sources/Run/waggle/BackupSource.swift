@@ -36,6 +36,11 @@ final class BackupSource {
 
     deinit { disk.close(file) }
 
+    /// Whether a file that begins with these bytes needs a key.
+    static func isEncrypted(_ bytes: [UInt8]) -> Bool {
+        (try? salt(in: Array(bytes.prefix(SealedBackup.headBytes)))) != nil
+    }
+
     /// Returns the next `count` bytes, or fewer at the end.
     func next(_ count: Int) throws -> [UInt8] {
         guard cipher != nil else { return try read(count) }

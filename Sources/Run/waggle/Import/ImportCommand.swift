@@ -1,15 +1,15 @@
 import ArgumentParser
 import HTTPAPI
 import JSONWire
-import LinuxSystem
 
 struct ImportCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "import",
         abstract: "Take over the services of a swarm that Docker runs.",
         discussion: """
-            'save' reads the old swarm's networks, secrets, configs and services, and changes nothing there. \
-            'create' creates them in this node's swarm. Objects that already exist are not changed.
+            'save' reads the old swarm, and changes nothing there. 'create' creates its networks, secrets, \
+            configs and services in this node's swarm. Objects that already exist are not changed. To \
+            move the same machines to Waggle, use 'waggle setup --import' in place of 'create'.
             """,
         subcommands: [Save.self, Create.self]
     )
@@ -19,12 +19,21 @@ struct ImportCommand: ParsableCommand {
     struct Save: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "save",
-            abstract: "Save the specs of an old swarm to a file.",
-            discussion:
-                "Run it on a manager of the old swarm. Docker does not reveal the values of secrets."
+            abstract: "Save an old swarm to a file, and list what will not carry over.",
+            discussion: """
+                Run it on a manager of the old swarm. With --key-file, as root, the file is encrypted and \
+                also has the secrets and registry passwords from dockerd's own directory.
+                """
         )
 
         @Argument(help: "File to create.") var file: String
+        @Option(
+            help: ArgumentHelp(
+                "File with the key to encrypt with; create one with 'head -c 32 /dev/urandom > FILE'.",
+                valueName: "file"
+            )
+        )
+        var keyFile: String?
         @Option(help: ArgumentHelp("Unix socket of the old swarm's manager.", valueName: "socket"))
         var from = "/run/docker.sock"
 
@@ -37,19 +46,26 @@ struct ImportCommand: ParsableCommand {
                     advice: "choose another file name"
                 )
             }
+            let target = try ImportFile(file, keyFile: keyFile, isNew: true, for: "import save")
             let old = LocalAPI(client: APIClient(socketPath: from), words: ["import", "save"])
-            var lists: [SwarmSpecs.Kind: JSONValue] = [:]
-            for kind in SwarmSpecs.Kind.allCases {
-                lists[kind] = try await old.docker("GET", [kind.rawValue])
+            let saved = try await DockerSwarmReader(api: old).read(withCredentials: keyFile != nil)
+            try target.write(saved)
+            for note in saved.notes { Console.complain(note) }
+            Console.complain(
+                "Not carried over in any case: ids, virtual IPs, previous specs and the history of tasks."
+            )
+            Console.write("\(file): \(saved.counts)")
+            guard let keyFile else { return }
+            if case let pinning = saved.pinningCommands, !pinning.isEmpty {
+                Console.write(
+                    "\nIf you go back, Docker may start these without their data. To prevent that:"
+                )
+                for line in pinning { Console.write("    \(line)") }
             }
-            let specs = SwarmSpecs(lists)
-            do throws(SystemError) {
-                try DurableFile.replace(file, with: specs.json.bytes + [0x0a])
-            } catch {
-                throw CommandFailure(.failed, what: "import save", why: "\(error)")
+            Console.write("\nTo move, run these as root, in this order; all wait for the last one:")
+            for (hostname, line) in saved.commands(file: file, keyFile: keyFile) {
+                Console.write("    \(line)    # on \(hostname)")
             }
-            let counts = SwarmSpecs.Kind.allCases.map { "\($0.rawValue) \(specs[$0].count)" }
-            Console.write("\(file): " + counts.joined(separator: ", "))
         }
     }
 
@@ -58,62 +74,64 @@ struct ImportCommand: ParsableCommand {
             commandName: "create",
             abstract: "Create the networks, secrets, configs and services of a saved file here.",
             discussion: """
-                Asks for the value of each secret, one line each. Values with several lines, and commands \
-                without a terminal, need --secrets.
+                Nodes get their labels by their hostnames, now or when they join. A task with a volume or \
+                bind mount waits for its old node. The command asks for the value of each secret that the \
+                file lacks; values with several lines, and commands without a terminal, need --secrets.
                 """
         )
 
-        private static let fileBytesMax = 256 << 20
-        /// A service has about a hundred.
-        private static let valuesMax = 4_000_000
-
         @Argument(help: "File written by 'waggle import save'.") var file: String
-        @Option(
-            help: ArgumentHelp(
-                "Directory with one file per secret, named after it.",
-                valueName: "folder"
-            )
-        )
-        var secrets: String?
+        @OptionGroup var options: ImportOptions
         @OptionGroup var socket: SocketOption
 
         func run() async throws {
-            let specs: SwarmSpecs
-            do {
-                let bytes = try Console.read(file, bytesMax: Self.fileBytesMax)
-                let limits = JSONLimits(
-                    bytesMax: bytes.count,
-                    depthMax: 64,
-                    valueCountMax: Self.valuesMax
-                )
-                specs = try SwarmSpecs(file: try JSONValue(parsing: bytes, limits: limits))
-            } catch let failure as CommandFailure {
-                throw failure
-            } catch {
-                throw CommandFailure(
-                    .usage,
-                    what: "import create",
-                    why: "\(file): \(error)",
-                    advice: "use a file written by 'waggle import save'"
-                )
-            }
+            let saved = try ImportFile(file, keyFile: options.keyFile, for: "import create").read()
             let here = socket.daemon(for: "import", "create")
-            try await SwarmCreation(here, secretFolder: secrets).create(specs)
+            try await SwarmCreation.run(saved, secrets: options.secrets, at: here)
         }
     }
 }
 
+/// The flags that `waggle import create` and `waggle setup --import` share.
+struct ImportOptions: ParsableArguments {
+    @Option(
+        help: ArgumentHelp("File with the key that the swarm was saved with.", valueName: "file")
+    )
+    var keyFile: String?
+    @Option(
+        help: ArgumentHelp(
+            "Directory with one file per secret, named after it.",
+            valueName: "folder"
+        )
+    )
+    var secrets: String?
+}
+
 extension LocalAPI {
     /// Sends a request of the Docker Engine API, in the daemon's own version of it.
+    @discardableResult
     func docker(
         _ method: String,
         _ path: [String],
-        _ body: JSONValue? = nil
+        _ body: JSONValue? = nil,
+        query: [APIRequest.Parameter] = []
     ) async throws -> JSONValue {
-        let request = APIRequest(method: method, path: path, query: [], body: body?.bytes ?? [])
-        let response = try await client.send(request)
-        if let failure = CommandFailure(response, in: words) { throw failure }
-        let limits = JSONLimits(bytesMax: response.body.count, depthMax: 64, valueCountMax: .max)
-        return try JSONValue(parsing: response.body, limits: limits)
+        let request = APIRequest(method: method, path: path, query: query, body: body?.bytes ?? [])
+        return try await client.send(request).document(in: words)
+    }
+}
+
+extension APIResponse {
+    /// The JSON of the body; null without one.
+    ///
+    /// Throws: `CommandFailure` with the daemon's message, for the command with these words.
+    func document(in words: [String]) throws -> JSONValue {
+        if var failure = CommandFailure(self, in: words) {
+            failure.advice = nil
+            throw failure
+        }
+        if body.isEmpty { return .null }
+        let limits = JSONLimits(bytesMax: body.count, depthMax: 64, valueCountMax: .max)
+        return try JSONValue(parsing: body, limits: limits)
     }
 }

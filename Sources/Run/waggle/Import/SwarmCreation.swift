@@ -1,99 +1,211 @@
+import DockerWire
 import HTTPAPI
 import JSONWire
-import LinuxSystem
 
-/// Creates the objects of saved specs, and says what became of each.
+/// Creates what a saved swarm has and this one lacks, and says what became of each object.
 struct SwarmCreation {
-    private static let secretBytesMax = 500 << 10
-
-    private let here: LocalAPI
-    private let secretFolder: String?
-
-    init(_ here: LocalAPI, secretFolder: String?) {
-        self.here = here
-        self.secretFolder = secretFolder
+    enum Report {
+        case progress(String)
+        /// A refusal or a warning.
+        case note(String)
     }
 
+    private let saved: SavedSwarm
+    private let secrets: SecretSource
+    private let send: (APIRequest) async throws -> APIResponse
+    private let report: (Report) -> Void
+
+    init(
+        _ saved: SavedSwarm,
+        secrets: SecretSource,
+        send: @escaping (APIRequest) async throws -> APIResponse,
+        report: @escaping (Report) -> Void
+    ) {
+        (self.saved, self.secrets, self.send, self.report) = (saved, secrets, send, report)
+    }
+
+    /// Creates everything at a daemon, and prints the reports.
+    ///
     /// Throws: `CommandFailure` at the end if an object was refused, or at once if the daemon does
     /// not answer.
-    func create(_ specs: SwarmSpecs) async throws {
-        var ids: [SwarmSpecs.Kind: [String: String]] = [:]
-        var refusals = 0
-        for kind in SwarmSpecs.Kind.allCases {
-            ids[kind] = try await existing(kind)
-            for spec in specs[kind] {
-                let name = SwarmSpecs.name(of: spec) ?? ""
-                if ids[kind]?[name] != nil {
-                    Console.write("\(kind.noun) \(name): exists")
-                    continue
-                }
-                do {
-                    let body = try complete(spec, kind, ids)
-                    let made = try await here.docker("POST", [kind.rawValue, "create"], body)
-                    ids[kind]?[name] = made["ID"]?.stringValue ?? made["Id"]?.stringValue
-                    Console.write("\(kind.noun) \(name): created")
-                } catch let failure as CommandFailure {
-                    refusals += 1
-                    Console.complain("\(kind.noun) \(name): \(failure.why)")
-                }
+    static func run(_ saved: SavedSwarm, secrets: String?, at api: LocalAPI) async throws {
+        let source = secrets.map(SecretSource.directory) ?? .prompt
+        let creation = SwarmCreation(
+            saved,
+            secrets: source,
+            send: { try await api.client.send($0) }
+        ) {
+            switch $0 {
+            case .progress(let line): Console.write(line)
+            case .note(let line): Console.complain(line)
             }
         }
+        let refusals = try await creation.create()
         if refusals == 0 { return }
         throw CommandFailure(
             .failed,
-            what: "import create",
+            what: "",
             why: "\(refusals) of them could not be created",
             advice: "change the file or the swarm and run the command again"
         )
     }
 
+    /// Returns how many objects were refused.
+    func create() async throws -> Int {
+        var ids: [SwarmSpecs.Kind: [String: String]] = [:]
+        // Later runs leave alone what the user has changed since.
+        if try await existing(.services).isEmpty {
+            try await applySettings()
+            try await replaceIngress()
+        } else {
+            try await checkIngress()
+        }
+        if !saved.nodes.isEmpty { _ = try await importing("nodes", ["Nodes": .array(saved.nodes)]) }
+        var refusals = 0
+        for kind in SwarmSpecs.Kind.allCases {
+            ids[kind] = try await existing(kind)
+            for spec in saved.specs[kind] {
+                let name = SwarmSpecs.name(of: spec) ?? ""
+                if ids[kind]?[name] != nil {
+                    report(.progress("\(kind.noun) \(name): exists"))
+                    continue
+                }
+                do {
+                    let made = try await create(spec, named: name, kind, ids)
+                    ids[kind]?[name] = made["ID"]?.stringValue ?? made["Id"]?.stringValue
+                    report(.progress("\(kind.noun) \(name): created"))
+                    let warnings = made["Warnings"].list + [made["Warning"] ?? .null]
+                    for warning in warnings.compactMap(\.stringValue) where warning != "" {
+                        report(.note("\(kind.noun) \(name): \(warning)"))
+                    }
+                } catch let failure as CommandFailure {
+                    refusals += 1
+                    report(.note("\(kind.noun) \(name): refused: \(failure.why)"))
+                }
+            }
+        }
+        return refusals
+    }
+
+    private func create(
+        _ spec: JSONValue,
+        named name: String,
+        _ kind: SwarmSpecs.Kind,
+        _ ids: [SwarmSpecs.Kind: [String: String]]
+    ) async throws -> JSONValue {
+        var spec = spec
+        switch kind {
+        case .networks, .configs: break
+        // An external driver has the value itself.
+        case .secrets where spec["Driver"]?["Name"]?.stringValue ?? "" != "": break
+        case .secrets: spec["Data"] = .string(Base64.encode(try secrets.value(of: name, in: saved)))
+        case .services:
+            spec = SwarmSpecs.service(spec, ids)
+            guard var body = saved.history?[name] else { break }
+            (body["Spec"], body["RegistryAuth"]) = (
+                spec, saved.credentials?["RegistryAuths"]?[name]
+            )
+            return try await importing("services", body)
+        }
+        return try await call("POST", [kind.rawValue, "create"], spec)
+    }
+
     /// The ids by name of what the swarm has.
     private func existing(_ kind: SwarmSpecs.Kind) async throws -> [String: String] {
         var ids: [String: String] = [:]
-        for object in try await here.docker("GET", [kind.rawValue]).arrayValue ?? [] {
-            // The machine's own networks are no obstacle.
-            if object["Scope"] == "local" { continue }
+        // The machine's own networks are no obstacle.
+        for object in try await call("GET", [kind.rawValue]).list where object["Scope"] != "local" {
             let name = object["Name"]?.stringValue ?? object["Spec"]?["Name"]?.stringValue
             if let name { ids[name] = object["ID"]?.stringValue ?? object["Id"]?.stringValue }
         }
         return ids
     }
 
-    private func complete(
-        _ spec: JSONValue,
-        _ kind: SwarmSpecs.Kind,
-        _ ids: [SwarmSpecs.Kind: [String: String]]
-    ) throws -> JSONValue {
-        switch kind {
-        case .networks, .configs: return spec
-        case .services: return SwarmSpecs.service(spec, ids)
-        case .secrets:
-            // An external driver has the value itself.
-            if spec["Driver"]?["Name"]?.stringValue ?? "" != "" { return spec }
-            var spec = spec
-            spec["Data"] = .string(Base64.encode(try value(of: SwarmSpecs.name(of: spec) ?? "")))
-            return spec
+    // MARK: The swarm as a whole
+
+    private func applySettings() async throws {
+        guard let old = saved.swarm else { return }
+        var body = old.only("Spec")
+        body["UnlockKey"] = saved.credentials?["UnlockKey"]
+        _ = try await importing("settings", body)
+        if case .standIn = secrets { return }
+        let new = try await call("GET", ["swarm"])
+        let flags = [
+            ("DefaultAddrPool", "--default-addr-pool"), ("DataPathPort", "--data-path-port"),
+            ("SubnetSize", "--default-addr-pool-mask-length"),
+        ]
+        for (key, flag) in flags {
+            guard let value = saved.initBody[key], value != new[key] else { continue }
+            report(.note("swarm: \(flag) was \(value); only 'docker swarm init' sets it"))
         }
     }
 
-    private func value(of secret: String) throws -> [UInt8] {
-        if let secretFolder {
-            do throws(SystemError) {
-                return try TextFile.bytes(
-                    path: "\(secretFolder)/\(secret)",
-                    bytesMax: Self.secretBytesMax
-                )
-            } catch {
-                throw CommandFailure(.failed, what: "", why: "\(error)")
+    private func ingress() async throws -> JSONValue? {
+        try await call("GET", ["networks"]).list.first { $0["Ingress"] == true }
+    }
+
+    private func replaceIngress() async throws {
+        guard let wanted = saved.ingress else { return }
+        if let old = try await ingress() {
+            if old.ingressTraits == wanted.ingressTraits { return }
+            _ = try await call("DELETE", ["networks", old["Id"]?.stringValue ?? ""])
+        }
+        guard wanted != .null else { return report(.progress("network ingress: removed")) }
+        _ = try await call("POST", ["networks", "create"], wanted)
+        report(.progress("network \(SwarmSpecs.name(of: wanted) ?? ""): created"))
+    }
+
+    /// Published ports must not lose their encryption without a word.
+    private func checkIngress() async throws {
+        guard saved.ingress?["Options"]?["encrypted"] != nil,
+            try await ingress()?["Options"]?["encrypted"] == nil
+        else { return }
+        throw CommandFailure(
+            .failed,
+            what: "",
+            why: "the old swarm's ingress network was encrypted, and this one's is not",
+            advice:
+                "create it again with '--ingress --opt encrypted', or import into a swarm without services"
+        )
+    }
+
+    // MARK: Requests
+
+    private func importing(_ step: String, _ body: JSONValue) async throws -> JSONValue {
+        try await call("POST", DockerRoute.importPrefix + [step], body)
+    }
+
+    private func call(
+        _ method: String,
+        _ path: [String],
+        _ body: JSONValue? = nil
+    ) async throws -> JSONValue {
+        try await send(APIRequest(method: method, path: path, body: body?.bytes ?? [])).document(
+            in: [])
+    }
+}
+
+extension SavedSwarm {
+    /// The members of `POST /swarm/init` that differ from Docker's defaults.
+    ///
+    /// Waggle's own default for the pools avoids the machine's routes.
+    var initBody: JSONValue {
+        let defaults: JSONValue = [
+            "DefaultAddrPool": ["10.0.0.0/8"], "SubnetSize": 24, "DataPathPort": 4789,
+        ]
+        return .object(
+            (swarm?.objectValue ?? []).filter { member in
+                defaults[member.key].map { ![$0, 0, [], .null].contains(member.value) } ?? false
             }
-        }
-        guard let line = StandardStream.hiddenLine(after: "Value of the secret \(secret): ") else {
-            throw CommandFailure(
-                .failed,
-                what: "",
-                why: "no value; specify a directory with --secrets"
-            )
-        }
-        return Array(line.utf8)
+        )
+    }
+}
+
+extension JSONValue {
+    /// What makes two ingress networks differ for their users.
+    fileprivate var ingressTraits: [JSONValue?] {
+        let network = SwarmSpecs.network(self)
+        return [network["Name"], network["Options"]]
+            + (network["IPAM"]?["Config"]).list.map { $0["Subnet"] }
     }
 }

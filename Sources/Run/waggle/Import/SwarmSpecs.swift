@@ -4,7 +4,7 @@ package import JSONWire
 ///
 /// They are bodies of the Docker Engine API's requests that create these objects. References
 /// between them are by name, because a new swarm gives other ids. Secrets have no values.
-package struct SwarmSpecs: Sendable {
+package struct SwarmSpecs: Sendable, Equatable {
     package enum Fault: Error, Hashable, CustomStringConvertible {
         case notSpecs(String)
         case version(Int)
@@ -31,11 +31,11 @@ package struct SwarmSpecs: Sendable {
 
     // MARK: From a swarm
 
-    /// Reads the API's lists of all objects.
-    package init(_ lists: [Kind: JSONValue]) {
+    /// Reads the API's lists of all objects; `names`: those of further networks, by their ids.
+    package init(_ lists: [Kind: JSONValue], _ names: [String: String] = [:]) {
         let objects = lists.mapValues { $0.arrayValue ?? [] }
         let networks = (objects[.networks] ?? []).filter { $0["Scope"] == "swarm" }
-        var names: [String: String] = [:]
+        var names = names
         for network in networks {
             if let id = network["Id"]?.stringValue { names[id] = network["Name"]?.stringValue }
         }
@@ -47,9 +47,12 @@ package struct SwarmSpecs: Sendable {
         specs[.services] = (objects[.services] ?? []).compactMap { $0["Spec"] }.map { spec in
             Self.naming(names, in: spec)
         }
+        // Docker lists networks in another order each time.
+        specs[.networks]?.sort { Self.name(of: $0) ?? "" < Self.name(of: $1) ?? "" }
     }
 
-    private static func network(_ shown: JSONValue) -> JSONValue {
+    /// The body that creates a network like this one.
+    static func network(_ shown: JSONValue) -> JSONValue {
         var body: JSONValue = [:]
         for key in ["Name", "Driver", "Scope", "Internal", "Attachable", "EnableIPv6", "Labels"] {
             body[key] = shown[key]
@@ -58,7 +61,12 @@ package struct SwarmSpecs: Sendable {
         let options = (shown["Options"]?.objectValue ?? [])
             .filter { $0.key != "com.docker.network.driver.overlay.vxlanid_list" }
         body["Options"] = .object(options)
-        body["IPAM"] = shown["IPAM"]
+        if shown["Ingress"] == true { body["Ingress"] = true }
+        if shown["ConfigFrom"]?["Network"]?.stringValue ?? "" == "" {
+            body["IPAM"] = shown["IPAM"]
+        } else {
+            body["ConfigFrom"] = shown["ConfigFrom"]
+        }
         return body
     }
 

@@ -1,0 +1,56 @@
+import HTTPAPI
+import JSONWire
+import LinuxSystem
+import Manager
+import SwarmCore
+
+/// Reads Docker's swarm at one of its managers, and changes nothing.
+struct DockerSwarmReader {
+    let api: LocalAPI
+
+    /// `withCredentials`: also secrets and keys. `root`: the new swarm's authority; nil for a new one.
+    func read(withCredentials: Bool, root: JSONValue? = nil) async throws -> SavedSwarm {
+        let (swarm, info) = (try await get("swarm"), try await get("info"))
+        var lists: [SwarmSpecs.Kind: JSONValue] = [:]
+        for kind in SwarmSpecs.Kind.allCases { lists[kind] = try await get(kind.rawValue) }
+        let (nodes, tasks) = (try await get("nodes"), try await get("tasks"))
+        let names = await predefinedNetworks()
+        var saved = SavedSwarm(lists, names, swarm: swarm, info: info, nodes: nodes, tasks: tasks)
+        if withCredentials {
+            let unlockKey = try await get("swarm", "unlockkey")["UnlockKey"]?.stringValue ?? ""
+            let directory = DockerSwarmDirectory(info: info)
+            saved.takeCredentials(of: lists, from: directory, unlockKey: unlockKey)
+            saved.credentials?["Root"] = try root ?? Self.newRoot()
+        }
+        saved.notes = try await saved.notes + saved.refusals() + saved.losses(in: swarm)
+        return saved
+    }
+
+    private func get(_ path: String...) async throws -> JSONValue {
+        try await api.docker("GET", path)
+    }
+
+    /// Services name `host` and `bridge` by ids that the list of networks does not have.
+    private func predefinedNetworks() async -> [String: String] {
+        var names: [String: String] = [:]
+        for name in ["host", "bridge"] {
+            let network = try? await api.docker(
+                "GET",
+                ["networks", name],
+                query: [.init("scope", "swarm")]
+            )
+            if let id = network?["Id"]?.stringValue { names[id] = name }
+        }
+        return names
+    }
+
+    /// It is made now, so that all nodes have their tokens before the swarm exists.
+    private static func newRoot() throws -> JSONValue {
+        let root = try RootCA(at: Clock.unixSeconds())
+        return [
+            "Certificate": .string(String(decoding: root.certificate, as: UTF8.self)),
+            "Key": .string(String(decoding: root.key, as: UTF8.self)),
+            "WorkerToken": .string(root.workerToken), "ManagerToken": .string(root.managerToken),
+        ]
+    }
+}
