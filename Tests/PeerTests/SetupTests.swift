@@ -85,6 +85,39 @@ struct SetupTests {
         #expect(text.contains(reason) && text.hasSuffix("status 1, files [], calls []"), "\(text)")
     }
 
+    @Test(
+        "it reads the hosts of daemon.json, which must not be combined with -H",
+        arguments: [
+            (#"["fd://", "tcp://127.0.0.1:2375"]"#, "This will:"),
+            (#"["unix:///var/run/docker.sock"]"#, #"put "fd://" in place of the unix:// entry"#),
+        ]
+    )
+    func hosts(list: String, answer: String) async throws {
+        let text = try await machine(
+            """
+            echo '{"hosts": \(list)}' > /run/daemon.json
+            HOST='none --config-file=/run/daemon.json' waggle setup < /dev/null
+            """
+        )
+        #expect(text.contains(answer) && text.hasSuffix("files [], calls []"), "\(text)")
+    }
+
+    @Test(
+        "wrong flags and tokens change nothing, and no token is repeated",
+        arguments: [
+            ("--unpark", "--unpark needs --undo"), ("--import a", "--import needs --key-file"),
+            ("--join SWMTKN-1-half", "a token and an address"),
+            ("--join SWMTKN-1-half 127.0.0.1", "invalid join token"),
+            ("--join WMTKN-1-half 127.0.0.1", "invalid join token"),
+            ("--import /run/none --key-file /run/none", "/run/none"),
+        ]
+    )
+    func wrongFlags(flags: String, reason: String) async throws {
+        let text = try await machine("waggle setup --yes \(flags)")
+        #expect(text.contains(reason) && !text.contains("half"), "\(text)")
+        #expect(text.hasSuffix("files [], calls []"), "\(text)")
+    }
+
     @Test("--undo removes an interrupted setup without a daemon, and then has nothing to do")
     func undo() async throws {
         let text = try await machine(

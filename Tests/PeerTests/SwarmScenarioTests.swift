@@ -21,9 +21,13 @@ import Testing
     .timeLimit(.minutes(15))
 )
 struct SwarmScenarioTests {
-    private func run(_ scenario: String) async throws {
+    private func run(_ scenario: String, environment: [String: String] = [:]) async throws {
         let script = Repository.root.appending(path: "Tests/Scripts/stacks/run").path
-        let outcome = try await Harness.run([script, Executable.path, scenario], seconds: 850)
+        let outcome = try await Harness.run(
+            [script, Executable.path, scenario],
+            environment: environment,
+            seconds: 850
+        )
         #expect(outcome.status == 0, "\(outcome.output.drop { $0 != "F" })")
         for line in outcome.output.split(separator: "\n") where line.hasPrefix("figure: ") {
             figure(String(line.dropFirst(8)))
@@ -32,6 +36,17 @@ struct SwarmScenarioTests {
 
     @Test("a volume moves whole, or not at all")
     func volumes() async throws { try await run("volumes") }
+
+    @Test(
+        "three nodes move from Docker's swarm with their secrets and data, and back",
+        arguments: ["current", "system"]
+    )
+    func moving(dockerd: String) async throws {
+        try await run("moving", environment: ["DOCKERD": dockerd])
+    }
+
+    @Test("the engine's settings hold, and a node with an old nft runs what it can")
+    func machines() async throws { try await run("machines") }
 
     @Test("doctor names each planted fault and no other")
     func doctor() async throws { try await run("doctor") }

@@ -1,3 +1,4 @@
+import Base
 import JSONWire
 import LinuxSystem
 
@@ -7,11 +8,14 @@ import LinuxSystem
 /// and no daemon, also after an interruption.
 struct SetupPlan {
     static let engineSocket = "/run/dockerd.sock"
+    private static let manual = "export DOCKER_HOST=unix:///run/waggle/waggle.sock instead"
     private static let unit = "waggle-docker.socket"
     private static let unitFile = "/etc/systemd/system/\(unit)"
     private static let dockerDropIn = "/etc/systemd/system/docker.socket.d/waggle-setup.conf"
     private static let waggleDropIn = "/etc/systemd/system/waggle.service.d/waggle-setup.conf"
     private static let heading = "# Written by 'waggle setup'; 'waggle setup --undo' removes it.\n"
+    /// A stopped dockerd cannot tell where its swarm is.
+    private static let rootComment = "# dockerd's data root: "
     /// Docker's unit allows three starts a minute.
     private static let resetDocker = SetupStep.systemctl(
         "reset-failed docker.service docker.socket",
@@ -26,13 +30,23 @@ struct SetupPlan {
     static var files: [String] { [unitFile, dockerDropIn, waggleDropIn].filter(Console.exists) }
     static var hasSystemd: Bool { Console.exists("/run/systemd/system") }
 
+    /// dockerd's data root, if a setup has parked its swarm or was about to.
+    static var dataRoot: String? {
+        let text = (try? TextFile.read(path: dockerDropIn, bytesMax: 1 << 16)) ?? ""
+        return text.split(separator: "\n").first { $0.hasPrefix(rootComment) }
+            .map { String($0.dropFirst(rootComment.count)) }
+    }
+
     static func failure(_ why: String, _ advice: String? = nil) -> CommandFailure {
         CommandFailure(.failed, what: "setup", why: why, advice: advice)
     }
 
+    /// `swarm`: dockerd's, to be parked while dockerd is stopped.
+    ///
     /// Throws: `CommandFailure` for a machine that cannot be set up like this.
-    static func setup() throws(CommandFailure) -> SetupPlan {
-        let manual = "export DOCKER_HOST=unix:///run/waggle/waggle.sock instead"
+    static func setup(
+        parking swarm: DockerSwarmDirectory? = nil
+    ) throws(CommandFailure) -> SetupPlan {
         guard hasSystemd else { throw failure("systemd does not run on this machine", manual) }
         guard try SystemdUnit("waggle.service").exists else {
             throw failure(
@@ -45,19 +59,18 @@ struct SetupPlan {
             try SystemdUnit("docker.socket"), try SystemdUnit("docker.service")
         )
         guard service.exists else {
-            if Console.exists(DockerSocket.path) {
+            if try SystemdUnit("snap.docker.dockerd.service").exists {
+                throw failure(
+                    "Docker is installed as a snap, whose clients can use only its own socket",
+                    "install Docker from a package"
+                )
+            }
+            if Console.exists(DockerSocket.path), files.isEmpty {
                 throw failure("\(DockerSocket.path) is in use by another program", manual)
             }
             return SetupPlan(steps: serving(as: nil) + starting + [.check(hasEngine: false)])
         }
-        guard service["ExecStart"].contains("fd://"),
-            socket.streams.contains(where: DockerSocket.paths.contains)
-        else {
-            throw failure(
-                "dockerd does not get \(DockerSocket.path) from docker.socket",
-                "start it with '-H fd://', or \(manual)"
-            )
-        }
+        try checkHosts(of: service, socket)
         let engine = configuration["engine"]?["socket"]?.stringValue ?? DockerSocket.path
         guard configuration["engine"] != .null, DockerSocket.paths.contains(engine) else {
             throw failure("\(SystemConfiguration.path) does not use Docker as the engine", manual)
@@ -66,15 +79,54 @@ struct SetupPlan {
         let moving = SetupStep.write(
             path: dockerDropIn,
             purpose: "dockerd moves to \(engineSocket)",
-            text: heading + "[Socket]\n" + ([""] + streams).map { "ListenStream=\($0)\n" }.joined()
+            text: heading
+                + (swarm.map { "\(rootComment)\($0.root.filter { !$0.isNewline })\n" } ?? "")
+                + "[Socket]\n" + ([""] + streams).map { "ListenStream=\($0)\n" }.joined()
         )
-        let stopping = [.systemctl("stop docker.socket docker.service"), resetDocker]
+        var stopping = [.systemctl("stop docker.socket docker.service"), resetDocker]
+        if let swarm, swarm.isInUse { stopping.append(.park(swarm)) }
         return SetupPlan(
             steps: [moving] + serving(as: socket) + stopping + starting + [
                 .systemctl("start docker.socket docker.service"), .check(hasEngine: true),
             ],
             restartsDocker: service.isActive
         )
+    }
+
+    /// dockerd refuses to start with both `-H` and `hosts`, so the advice depends on which one it has.
+    private static func checkHosts(
+        of service: SystemdUnit,
+        _ socket: SystemdUnit
+    ) throws(CommandFailure) {
+        let words = service["ExecStart"].split { " =".contains($0) }
+        let path =
+            words.drop { $0 != "--config-file" }.dropFirst().first.map { String($0) }
+            ?? "/etc/docker/daemon.json"
+        let text = SavedText.text((try? TextFile.bytes(path: path, bytesMax: 1 << 20)) ?? [])
+        let hosts = ((try? JSONValue(parsing: text))?["hosts"]).list.compactMap(\.stringValue)
+        let problem = "dockerd does not get \(DockerSocket.path) from docker.socket"
+        let isOwn = { (host: String) in
+            host == "unix://" || DockerSocket.paths.contains { host == "unix://" + $0 }
+        }
+        if hosts.isEmpty {
+            guard service["ExecStart"].contains("fd://"),
+                !words.contains(where: { isOwn(String($0)) })
+            else {
+                throw failure(
+                    problem,
+                    "start it with '-H fd://' in place of '-H unix://', or \(manual)"
+                )
+            }
+        } else if !hosts.contains(where: { $0.hasPrefix("fd://") }) || hosts.contains(where: isOwn)
+        {
+            throw failure(
+                problem,
+                "put \"fd://\" in place of the unix:// entry of \"hosts\" in \(path), or \(manual)"
+            )
+        }
+        guard socket.streams.contains(where: (DockerSocket.paths + [engineSocket]).contains) else {
+            throw failure(problem, "let docker.socket listen there, or \(manual)")
+        }
     }
 
     /// `docker`: Docker's socket unit, whose owner and mode the new one gets; nil for root alone.
@@ -121,15 +173,19 @@ struct SetupPlan {
     ]
 
     /// `startsDocker`: nil to start dockerd if it runs now or starts with the machine.
-    static func undo(startsDocker: Bool? = nil) throws(CommandFailure) -> SetupPlan {
+    static func undo(
+        startsDocker: Bool? = nil,
+        unparking swarm: DockerSwarmDirectory? = nil
+    ) throws(CommandFailure) -> SetupPlan {
         let disabling = SetupStep.systemctl("disable \(unit)", isOptional: true)
         let removals = files.map { SetupStep.remove(path: $0) }
         guard hasSystemd else { return SetupPlan(steps: [disabling] + removals) }
         let service = try SystemdUnit("docker.service")
-        let hasDocker = service.exists && files.contains(dockerDropIn)
+        let hasDocker = service.exists && (files.contains(dockerDropIn) || swarm != nil)
         var steps = [disabling, .systemctl("stop \(unit)", isOptional: true)]
         if hasDocker { steps += [.systemctl("stop docker.socket docker.service"), resetDocker] }
-        steps += removals
+        // Before the file goes that knows the data root.
+        steps += (swarm.map { [.unpark($0)] } ?? []) + removals
         // Unless dockerd was moved, the socket is still its own.
         if hasDocker || !service.exists {
             steps += [DockerSocket.path, engineSocket].map { .removeSocket(path: $0) }

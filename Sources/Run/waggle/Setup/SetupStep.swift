@@ -12,6 +12,8 @@ enum SetupStep {
     case removeSocket(path: String)
     /// `isOptional`: whether the next step follows if it fails.
     case systemctl(String, isOptional: Bool = false)
+    case park(DockerSwarmDirectory)
+    case unpark(DockerSwarmDirectory)
     /// Checks that Waggle answers at Docker's socket, and reaches the engine if there is one.
     case check(hasEngine: Bool)
 
@@ -20,6 +22,9 @@ enum SetupStep {
         switch self {
         case .write(let path, let purpose, _): "write \(path): \(purpose)"
         case .remove(let path): "remove \(path)"
+        case .park(let swarm): "rename \(swarm.path) to \(swarm.parkedPath): dockerd is in no swarm"
+        case .unpark(let swarm):
+            "rename \(swarm.parkedPath) to \(swarm.path): dockerd is in its swarm again"
         case .systemctl(let words, _) where !words.hasPrefix("reset-failed"): "systemctl \(words)"
         case .systemctl, .removeSocket, .check: nil
         }
@@ -52,6 +57,8 @@ enum SetupStep {
             } catch {
                 if !isOptional { throw error }
             }
+        case .park(let swarm): try swarm.park()
+        case .unpark(let swarm): try swarm.unpark()
         case .check(let hasEngine):
             guard await DockerSocket.isWaggle else {
                 throw SetupPlan.failure("Waggle does not answer at \(DockerSocket.path)")

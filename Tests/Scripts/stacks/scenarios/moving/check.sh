@@ -1,0 +1,194 @@
+# shellcheck shell=bash
+# Three dockerds move from their own swarm to Waggle, go back, and move again with interruptions.
+#
+# With DOCKERD=system they are the machine's own dockerd; otherwise the current one, and their swarm is locked.
+# shellcheck disable=SC2016 # The containers expand the variables of their commands.
+declare waggle work
+declare -a engines inits
+
+mkdir "$work"/{bin,runs}
+ln -s "$waggle" "$work/bin/waggle"
+ln -s "$PWD/systemctl" "$(command -v docker)" "$work/bin/"
+tools=$work/bin:$PATH lock=--autolock
+[ "${DOCKERD:-}" != system ] || tools=$work/bin:/usr/sbin:/usr/bin:/sbin:/bin lock=
+echo "dockerd: $(PATH=$tools dockerd --version)"
+
+inside() { nsenter -t "${inits[$1]}" --mount --net --uts --pid env -u DOCKER_HOST "PATH=$tools" "${@:2}"; }
+docker() { inside 1 docker "$@"; }
+
+mkdir -p "$work"/box/{bin,www/cgi-bin}
+cp /bin/busybox "$work/box/bin/"
+for applet in sh cat httpd wget sleep nslookup; do ln -s busybox "$work/box/bin/$applet"; done
+printf '#!/bin/sh\nrow=$(wget -qO- http://db/row) && printf "\\n%%s\\n" "$row"\n' > "$work/box/www/cgi-bin/row"
+chmod +x "$work/box/www/cgi-bin/row"
+tar -C "$work/box" -cf "$work/box.tar" .
+
+trap 'kill -KILL "${inits[@]}" "${engines[@]}"; wait 2> /dev/null; rm -rf "$work"' EXIT
+for n in 1 2 3; do
+    mkdir -p "$work/$n/files"
+    ln -s waggle.log "$work/$n/log"
+    echo '{"insecure-registries": ["192.0.2.254:5000"], "default-address-pools": [{"base": "192.168.208.0/20", "size": 24}]}' > "$work/$n/daemon.json"
+    unshare --mount --net --uts --pid --fork --mount-proc --kill-child ./machine "node$n" "$work/$n" 2> /dev/null &
+    eventually "node$n has booted" test -e "$work/$n/booted"
+    inits[n]=$(pgrep -P $!)
+    ip link add "port$n" up master lan type veth peer name eth0 netns "${inits[n]}"
+    printf '%s\n' "address add 192.0.2.$n/24 dev eth0" 'link set eth0 up' | inside "$n" ip -batch -
+    inside "$n" systemctl restart waggle.service
+    inside "$n" systemctl start docker.service
+    inside "$n" docker import "$work/box.tar" box > /dev/null
+    inside "$n" docker tag box 192.0.2.254:5000/private
+done
+
+# A registry that notes the passwords that it is sent, and has no image.
+cat > "$work/registry" << END
+while read -r line && [ "\${#line}" -gt 1 ]; do echo "\$line" >> $work/requests; done
+printf 'HTTP/1.1 401 Unauthorized\r\nWWW-Authenticate: Basic realm="a"\r\nContent-Length: 0\r\nConnection: close\r\n\r\n'
+END
+socat -T 0.2 TCP-LISTEN:5000,bind=192.0.2.254,fork,reuseaddr "EXEC:sh $work/registry" 2> /dev/null &
+engines+=($!)
+password=$(printf 'ann:correct horse' | base64)
+echo "{\"auths\": {\"192.0.2.254:5000\": {\"auth\": \"$password\"}}}" > "$work/config.json"
+
+# Docker's swarm. Its virtual IPs and its mesh need IPVS, which a namespace may not have, so requests use neither.
+check "Docker's swarm is created" docker swarm init --advertise-addr 192.0.2.1 $lock --task-history-limit 3 \
+    --default-addr-pool 10.44.0.0/16
+[ -z "$lock" ] || docker swarm unlock-key -q > "$work/unlock"
+for n in 2 3; do check "node$n joins" inside "$n" docker swarm join --token "$(docker swarm join-token -q worker)" 192.0.2.1:2377; done
+head -c 3000 /dev/urandom > "$work/secret"
+head -c 32 /dev/urandom > "$work/key"
+docker secret create early "$work/secret" > /dev/null
+# The first secret is in a snapshot, the second in the log after it.
+docker swarm update --snapshot-interval 10 > /dev/null
+docker node update --label-add zone=b node2 > /dev/null
+docker network create -d overlay --attachable shop > /dev/null
+create() {
+    check "$1 is created" docker service create -d --no-resolve-image --stop-signal KILL --endpoint-mode "${mode:-dnsrr}" --name "$@"
+}
+serve=(box httpd -f -h /data)
+create db --network shop --mount source=rows,target=/data --secret early "${serve[@]}"
+create shard --replicas 3 --mount 'source=shard-{{.Task.Slot}},target=/data' "${serve[@]}"
+create files --mount "type=bind,source=$work/runs,target=/data" "${serve[@]}"
+create front --mode global --network shop -p mode=host,published=8080,target=80 box httpd -f -h /www
+create zoned --constraint node.labels.zone==b --with-registry-auth 192.0.2.254:5000/private sleep 9999
+create fixed --constraint "node.id==$(docker node inspect -f '{{.ID}}' node3)" --network host box sleep 9999
+mode=vip create chosen -p target=80 --replicas 0 box httpd -f -h /www
+noting=(--mount "type=bind,source=$work/runs,target=/runs" box sh -c 'echo once >> /runs/all')
+create migrate --mode replicated-job --replicas 2 "${noting[@]}"
+create everywhere --mode global-job "${noting[@]}"
+create seed --restart-condition none "${noting[@]}"
+docker swarm update --snapshot-interval 10000 > /dev/null
+printf 'late\r\n\0' | docker secret create late - > /dev/null
+check "a container is attached" inside 2 docker run -d --stop-signal KILL --name tool --network shop --network-alias helper box httpd -f -h /bin
+
+# Where each task runs: `db.1 node2`.
+places() { docker service ps -f desired-state=running --format '{{.Name}} {{.Node}} {{.CurrentState}}' "$@" | grep Running | cut -d' ' -f1,2 | sort; }
+runs() { [ "$(places "${@:2}" | wc -l)" -eq "$1" ]; }
+# Runs a command in a task: in_task NAME NODE COMMAND...
+in_task() { inside "${2#node}" docker exec "$(inside "${2#node}" docker ps -q -f "name=$1.")" "${@:3}"; }
+rows() { places db shard | while read -r task node; do echo "$task $node $(in_task "$task" "$node" cat /data/row)"; done; }
+answers() { for n in 1 2 3; do [ "$(get -m 1 "192.0.2.$n:8080/cgi-bin/row")" = db.1 ] || return; done; }
+eventually "all tasks run" runs 10 db shard files front zoned fixed
+eventually "the jobs have run" prints '^6$' grep -c once "$work/runs/all"
+places db shard | while read -r task node; do in_task "$task" "$node" sh -c "echo $task > /data/row"; done
+eventually "every node answers from the database" answers
+before=$(rows; places files zoned fixed)
+port=$(docker service inspect -f '{{(index .Endpoint.Ports 0).PublishedPort}}' chosen)
+specs() { docker service inspect -f '{{json .Spec.TaskTemplate.Placement.Constraints}} {{.Spec.Labels}}' db shard files zoned fixed; }
+specs_before=$(specs)
+
+# Saves the swarm to a file of this name, and puts the workers' token into another.
+save() {
+    check "the swarm is saved" inside 1 waggle import save "$work/$1" --key-file "$work/key"
+    grep -o 'SWMTKN-[^ ]*' "$work/output" | sort -u > "$work/token"
+}
+import=(waggle setup --yes --import "$work/swarm" --key-file "$work/key")
+join=(waggle setup --yes --join "$work/token" 192.0.2.1:2377)
+start_joining() {
+    joining=()
+    for n; do
+        inside "$n" "${join[@]}" &> "$work/$n/setup" &
+        joining+=($!)
+        eventually "node$n waits for the manager" grep -q '^Waiting' "$work/$n/setup"
+    done
+}
+have_joined() { for pid in "${joining[@]}"; do wait "$pid" || { cat "$work"/?/setup; return 1; }; done; }
+has_moved() {
+    eventually "every node answers from the database" answers
+    eventually "all tasks run" runs 10 db shard files front zoned fixed
+    check "each task is where it was, with its data" diff <(echo "$before") <(rows; places files zoned fixed)
+    check "no job has run again" prints '^6$' grep -c once "$work/runs/all"
+}
+
+save swarm
+check "the file has no secret in clear text" not grep -qa -e "$password" -e '"Name"' "$work/swarm"
+check "Docker's own token is refused" refuses "belongs to Docker's swarm" \
+    inside 2 waggle setup --yes --join "$(docker swarm join-token -q worker)" 192.0.2.1:2377
+check "the import is refused on another node" refuses 'was saved on node1' inside 2 "${import[@]}"
+check "the swarm changes after it was saved" docker config create note "$work/token"
+start_joining 2 3
+check "the services answer meanwhile" answers
+: > "$work/requests"
+(while :; do if answers 2> /dev/null; then echo "$EPOCHREALTIME"; fi; sleep 0.1; done > "$work/answers") &
+asking=$!
+engines+=($!)
+sleep 0.5
+check "node1 imports the swarm" inside 1 "${import[@]}"
+check "the others have joined" have_joined
+has_moved
+kill "$asking"
+unset 'engines[-1]'
+echo "figure: requests failed for $(awk 'NR > 1 && $1 - last > most { most = $1 - last } { last = $1 } END { printf "%.1f", most }' "$work/answers") s of the cut-over"
+
+check "Waggle answers" prints Waggle docker version
+check "no spec has changed" diff <(echo "$specs_before") <(specs)
+read -r task node < <(places db)
+check "a binary secret is the same" cmp "$work/secret" <(in_task "$task" "$node" cat /run/secrets/early)
+check "the registry gets the password" grep -q "Basic $password" "$work/requests"
+check "the later config is there" docker config inspect note
+check "the jobs are complete" prints '^2$' grep -cE '2/2 completed|3/3 completed' <(docker service ls)
+check "the settings are the same" prints '^3 \[10.44.0.0/16\]$' \
+    docker info -f '{{.Swarm.Cluster.Spec.Orchestration.TaskHistoryRetentionLimit}} {{.Swarm.Cluster.DefaultAddrPool}}'
+[ -z "$lock" ] || check "the unlock key is the same" diff "$work/unlock" <(docker swarm unlock-key -q)
+check "the gateway bridge is in the engine's pools" prints ' 192\.168\.2(0[89]|1.)\.1/24' inside 2 ip -4 address show waggle_gwbridge
+check "a service gets another secret" docker service update -d --secret-add late --replicas 1 chosen
+eventually "its chosen port answers" prints 404 curl --noproxy '*' -s -m 1 "192.0.2.2:$port"
+read -r task node < <(places chosen)
+check "that secret is the same" cmp <(printf 'late\r\n\0') <(in_task "$task" "$node" cat /run/secrets/late)
+check "the container reaches the database" prints db.1 inside 2 docker exec tool wget -qO- db/row
+check "and has its alias" in_task front node1 wget -qO /dev/null helper/busybox
+check "the import can be repeated" prints 'service db: exists' inside 1 "${import[@]}"
+check "so can the join" prints 'in a swarm already' inside 2 "${join[@]}"
+
+# The way back.
+check "a plain undo leaves the swarm parked" prints 'stays parked' inside 3 waggle setup --undo --yes
+check "dockerd is in no swarm" prints inactive inside 3 docker info -f '{{.Swarm.LocalNodeState}}'
+joining=()
+for n in 1 2 3; do
+    inside "$n" waggle setup --undo --unpark --yes &> "$work/$n/setup" &
+    joining+=($!)
+done
+check "all nodes go back" have_joined
+[ -z "$lock" ] || check "the manager is unlocked" docker swarm unlock < "$work/unlock"
+ready() { docker node ls | grep -c Ready; }
+eventually "Docker's swarm has its nodes" prints '^3$' ready
+check "Docker answers" not prints Waggle docker version
+eventually "all tasks run" runs 10 db shard files front zoned fixed
+read -r task node < <(places db)
+check "it has its secret" cmp "$work/secret" <(in_task "$task" "$node" cat /run/secrets/early)
+
+# The interruptions do not depend on dockerd's version.
+[ -n "$lock" ] || exit 0
+
+# Docker may have put them on other nodes.
+places db shard | while read -r task node; do in_task "$task" "$node" sh -c "echo $task > /data/row"; done
+before=$(rows; places files zoned fixed)
+rm "$work/swarm"
+save swarm
+start_joining 2
+check "the import is killed before it parks" not inside 1 env INTERRUPT=reset-failed "${import[@]}"
+check "and again after it" not inside 1 env INTERRUPT=enable "${import[@]}"
+check "it continues" inside 1 "${import[@]}"
+check "node3's join is killed" not inside 3 env INTERRUPT='start docker.socket' "${join[@]}"
+check "it continues, with the token from its input" inside 3 waggle setup --yes --join - 192.0.2.1:2377 < "$work/token"
+check "node2 has joined" have_joined
+has_moved
