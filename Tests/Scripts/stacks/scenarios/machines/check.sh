@@ -29,8 +29,14 @@ kill_daemon 1
 start_daemon 1
 check "also after a restart" resolves docker exec web.1
 
-create own --dns 127.0.0.1 box:1 sh -c 'echo "own.example 192.0.2.99" > /names; busybox dnsd -c /names -i 127.0.0.1'
-eventually "--dns 127.0.0.1 means the task itself" prints 192.0.2.99 docker exec own.1 nslookup -type=a own.example
+create own --dns 127.0.0.1 --constraint node.hostname==node1 box:1 sleep 999
+eventually "a task with --dns 127.0.0.1 runs" docker exec own.1 hostname
+nsenter --net --target "$(docker inspect -f '{{.State.Pid}}' "$(docker ps -qf name=own)")" \
+    timeout 20m python3 "$root/fixtures/demo/upstream.py" "$work/own" 127.0.0.1 53 &
+own=$!
+kill "$upstream"
+upstream=$own
+eventually "and asks the server in its own namespace" prints '^Name:' docker exec own.1 nslookup -type=a www.example.net
 
 # Clients below API 1.30 leave the digest to the daemon.
 check "an old client is told that the image has no digest" prints 'could not be accessed on a registry' \
