@@ -1,0 +1,122 @@
+import JSONWire
+
+/// Follows the archive of `docker save`, and passes its files on.
+///
+/// Its manifest comes last, and the names of its layers differ between image stores.
+package struct ImageArchive: Sendable {
+    /// What becomes of the archive's files.
+    package enum Use: Sendable {
+        case scan
+        /// Pass on all but the files for which this is true.
+        case filter(@Sendable (String) -> Bool)
+        /// Pass them on under this prefix and a number, so no name from another node reaches the engine.
+        case number(String)
+    }
+
+    private static let manifestName = "manifest.json"
+    private static let entriesMax = 10_000
+    /// The limit of a manifest or a configuration.
+    private static let documentBytesMax = 4 << 20
+
+    private let use: Use
+    private let hash: @Sendable ([UInt8]) -> [UInt8]
+    private var reader = TarReader()
+    /// The names under which files were passed on.
+    private var files: [String: String] = [:]
+    private var links: [String: String] = [:]
+    /// The digests of the files that may be configurations.
+    private var digests: [String: String] = [:]
+    private var manifest = JSONValue.null
+    private var open: (name: String, size: Int, isPassed: Bool)?
+    /// The content of the open file while it may be JSON.
+    private var document: [UInt8]?
+
+    /// `hash`: SHA-256.
+    package init(_ use: Use, hash: @escaping @Sendable ([UInt8]) -> [UInt8]) {
+        (self.use, self.hash) = (use, hash)
+    }
+
+    /// Reads the next part, and returns what to pass on, without the archive's trailer.
+    package mutating func read(_ bytes: [UInt8]) throws(TarReader.Fault) -> [UInt8] {
+        var out: [UInt8] = []
+        for item in try reader.read(bytes) {
+            guard files.count + links.count < Self.entriesMax else {
+                throw TarReader.Fault("the archive has too many files")
+            }
+            switch item {
+            case .file(let name, let size): out += begin(name, size)
+            case .link(let name, let target):
+                links[String(name.prefix(200))] = String(target.prefix(200))
+                if case .filter = use { out += TarWriter.header(name, target: target) }
+            case .content(let part):
+                if open?.isPassed == true { out += part }
+                let isJSON = part.first == UInt8(ascii: "{") || open?.name == Self.manifestName
+                if document?.isEmpty == true, !isJSON { document = nil }
+                document?.append(contentsOf: part)
+            case .end: out += end()
+            }
+        }
+        return out
+    }
+
+    private mutating func begin(_ name: String, _ size: Int) -> [UInt8] {
+        let name = String(name.prefix(200))
+        var passed: String?
+        switch use {
+        case .scan: break
+        case .filter(let isLeftOut): passed = isLeftOut(name) ? nil : name
+        case .number(let prefix): passed = files[name] == nil ? "\(prefix)\(files.count)" : nil
+        }
+        // A second file of the same name must not get its digest taken for the first one's.
+        document = size <= Self.documentBytesMax && files[name] == nil ? [] : nil
+        open = (name, size, passed != nil)
+        files[name] = files[name] ?? passed ?? name
+        return passed.map { TarWriter.header($0, size: size) } ?? []
+    }
+
+    private mutating func end() -> [UInt8] {
+        guard let (name, size, isPassed) = open.take() else { return [] }
+        if let document = document.take() {
+            if name == Self.manifestName {
+                manifest = (try? JSONValue(parsing: document))?.arrayValue?.first ?? .null
+            } else {
+                let digits = hash(document).map { String(UInt16($0) + 256, radix: 16).dropFirst() }
+                digests[name] = digits.joined()
+            }
+        }
+        return isPassed ? TarWriter.padding(after: size) : []
+    }
+
+    /// The files of a whole archive, by the names under which they were passed on.
+    package struct Contents: Hashable, Sendable {
+        /// The configuration's digest, in hexadecimal.
+        package let digest: String
+        package let configuration: String
+        /// From the lowest up; nil for one that the archive lacks.
+        package let layers: [String?]
+    }
+
+    /// Throws: `TarReader.Fault` unless the archive was read to its end and has an image.
+    package func contents() throws(TarReader.Fault) -> Contents {
+        guard reader.isComplete else { throw TarReader.Fault("the archive was cut off") }
+        func resolved(_ name: JSONValue?) -> String {
+            let name = TarReader.clean(name?.stringValue ?? "")
+            return files[name] == nil ? links[name] ?? name : name
+        }
+        let name = resolved(manifest["Config"])
+        guard let digest = digests[name], let configuration = files[name] else {
+            throw TarReader.Fault("the archive has no image")
+        }
+        let layers = (manifest["Layers"]?.arrayValue ?? []).map { files[resolved($0)] }
+        return Contents(digest: digest, configuration: configuration, layers: layers)
+    }
+
+    /// The end of an archive for `docker load`, which gives the image no other tag than this one.
+    package static func ending(configuration: String, layers: [String], tag: String) -> [UInt8] {
+        let image: JSONValue = [
+            "Config": .string(configuration), "RepoTags": [.string(tag)],
+            "Layers": .strings(layers),
+        ]
+        return TarWriter.file(manifestName, JSONValue.array([image]).bytes) + TarWriter.trailer
+    }
+}
