@@ -24,6 +24,8 @@ package struct LogQuery: Hashable, Sendable {
         case container = 2
         /// One end of `waggle volume move`.
         case volumes = 3
+        /// A survey of the node's local builds, or one end of a copy.
+        case images = 4
     }
 
     package var purpose = Purpose.log

@@ -8,6 +8,10 @@ package enum ServiceLabel {
     package static let devices = "waggle.devices"
 
     package static let volumes = "waggle.volumes"
+    /// `local` or `pull`.
+    package static let image = "waggle.image"
+    /// The `ImageBuild`, which the API adds to the container's labels.
+    package static let build = "waggle.service.build"
     /// The rule of the time zone, which the API adds and hides: all managers have to use the same.
     package static let zoneRule = "waggle.schedule.rule"
     /// Its `ZoneChanges`, hidden too; older managers could not read them as part of the rule.
@@ -19,6 +23,7 @@ package enum ServiceLabel {
 extension TaskTemplate {
     /// The lowest level of a node that obeys the labels.
     var labelLevel: NodeLevel {
+        if spec.container?.build != nil { return .images }
         let isLimited = serviceAnnotations.labels.entries.contains {
             $0.key.hasPrefix(ServiceLabel.publishPrefix)
         }
@@ -29,6 +34,10 @@ extension TaskTemplate {
 extension ClusterState {
     /// The lowest level of a manager that may lead this swarm.
     var managerLevel: NodeLevel {
+        let hasBuilds = allServices.contains { service in
+            [service.spec, service.previousSpec].contains { $0?.task.container?.build != nil }
+        }
+        if hasBuilds { return .images }
         let needsLabels = allServices.contains { service in
             let labels = service.spec.annotations.labels
             return service.template.value.labelLevel == .labels

@@ -194,6 +194,11 @@ extension ServicePlan {
             for task in serving { stop(task) }
             return
         }
+        if cause == .updated,
+            serving.contains(where: { state.missingBuild(after: $0.value) != nil })
+        {
+            return wait(until: time.advanced(by: .milliseconds(250)))
+        }
         // The scheduler knows whether the old task is in the way at its home.
         if target.value.reason?.code == .waitsForOldTask {
             for task in serving { stop(task) }
@@ -214,11 +219,17 @@ extension ServicePlan {
         case .updated:
             // Stopping the old task helps only if its node satisfies the constraints.
             for task in serving
-            where task.value.node.flatMap({ state.find($0) }).map({ judge.fits($0.value) }) ?? false
-            {
+            where task.value.node.flatMap({ state.find($0) }).map({ suits($0.value) }) ?? false {
                 stop(task)
             }
         default: for task in serving { stop(task) }
         }
+    }
+
+    private func suits(_ node: Node) -> Bool {
+        guard let container = service.spec.task.container, let build = container.build else {
+            return judge.fits(node)
+        }
+        return judge.fits(node) && node.admits(build, named: container.image)
     }
 }

@@ -109,6 +109,11 @@ struct NodeFilter: Sendable {
 
     /// Whether the node matches one of the platforms; an empty part matches everything.
     private func fitsPlatform(_ node: Node) -> Bool {
+        if let image = needs.image, node.level >= .images,
+            !node.admits(image.build, named: image.name)
+        {
+            return false
+        }
         guard !platforms.isEmpty else { return true }
         let own = (node.description?.platform ?? Platform()).usual
         return platforms.contains { platform in
@@ -140,7 +145,8 @@ struct NodeFilter: Sendable {
         }
         if !fitsPlatform(node) {
             let own = (node.description?.platform ?? Platform()).usual
-            lacks.append("its platform is \(own.os)/\(own.architecture)")
+            let image = needs.image.map { ", and it has no image \($0.name) of its own" } ?? ""
+            lacks.append("its platform is \(own.os)/\(own.architecture)" + image)
         }
         for port in needs.ports where load.ports.contains(port) {
             lacks.append("port \(port) is in use")
@@ -200,7 +206,7 @@ struct NodeFilter: Sendable {
 
 extension Platform {
     /// The platform with the architecture names that images use.
-    fileprivate var usual: Platform {
+    var usual: Platform {
         var usual = self
         switch architecture {
         case "x86_64": usual.architecture = "amd64"

@@ -8,6 +8,12 @@ struct PlacementNeeds: Hashable, Sendable {
         let count: Int64
     }
 
+    /// A local build, and its name.
+    struct Image: Hashable, Sendable {
+        let build: ImageBuild
+        let name: String
+    }
+
     var strategy = PlacementStrategy.spread
     var nanoCPUs: Int64 = 0
     var memoryBytes: Int64 = 0
@@ -18,6 +24,7 @@ struct PlacementNeeds: Hashable, Sendable {
     var isOnOverlay = false
     var isOnMesh = false
     var devices: [String] = []
+    var image: Image?
     var constraints: [String] = []
     var platforms: [Platform] = []
     var ports: [HostPort] = []
@@ -46,6 +53,9 @@ struct PlacementNeeds: Hashable, Sendable {
         plugins = Self.plugins(template, in: state)
         level = template.value.labelLevel
         devices = template.value.spec.container?.devices.map(\.source) ?? []
+        if level >= .images, let container = template.value.spec.container {
+            image = container.build.map { Image(build: $0, name: container.image) }
+        }
         if template.value.networks.isEmpty, template.value.endpoint.ports.isEmpty { return }
         let networks = state.wantedNetworks(of: template).compactMap { state.networks[$0]?.value }
         isEncrypted = networks.contains(where: \.spec.isEncrypted)

@@ -79,6 +79,7 @@ package struct Work: ~Copyable, Engine {
     struct PullKey: Hashable {
         let image: String
         let auth: String?
+        let build: ImageBuild?
     }
 
     package init(_ rules: Rules = Rules()) {
@@ -408,7 +409,9 @@ package struct Work: ~Copyable, Engine {
         guard let running = runs[id.task]?.running, running.number == id.number else { return }
         runs[id.task]?.finish(running, end, at: now, rules)
         if case .failed(let failure) = end, failure.kind == .waiting {
-            explain(id.task, failure.message, at: now)
+            for task in [id.task] + (running.pull.flatMap { pulls[$0] } ?? []) {
+                explain(task, failure.message, at: now)
+            }
         }
         if running.step.isLocal, let problem = runs[id.task]?.reporting.note.problem {
             note(problem, at: id.task, now)
@@ -472,6 +475,6 @@ package struct Work: ~Copyable, Engine {
 
 extension TaskRun {
     fileprivate var pullKey: Work.PullKey? {
-        spec.map { Work.PullKey(image: $0.image, auth: $0.registryAuth) }
+        spec.map { Work.PullKey(image: $0.image, auth: $0.registryAuth, build: $0.build) }
     }
 }

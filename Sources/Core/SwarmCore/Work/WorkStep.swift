@@ -8,7 +8,7 @@ extension Work {
         /// The names are ids where these are known.
         case look(container: String?, pause: String?)
         /// Pull the image, unless it is there under its digest; one that is there is also used if
-        /// its pull fails.
+        /// its pull fails. A local build is never pulled: the task waits for its copy.
         case pull
         /// Create the task's container; find it if it is there already.
         case create

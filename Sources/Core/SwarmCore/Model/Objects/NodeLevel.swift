@@ -12,7 +12,9 @@ package struct NodeLevel: Hashable, Comparable, Sendable {
     package static let labels = NodeLevel(3)
     /// Copies of volumes between nodes.
     package static let volumes = NodeLevel(4)
-    package static let current = volumes
+    /// Copies of local builds, and DNS queries for managers.
+    package static let images = NodeLevel(5)
+    package static let current = images
 
     package var number: UInt32
 

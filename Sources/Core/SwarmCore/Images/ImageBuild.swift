@@ -1,0 +1,80 @@
+/// An image that no registry has, which nodes copy from each other.
+///
+/// The API records it among the container's labels, so that a new build replaces the tasks.
+package struct ImageBuild: Hashable, Comparable, Sendable, CustomStringConvertible {
+    /// The SHA-256 of the image's configuration, in hexadecimal; ids differ between image stores.
+    package let digest: String
+    /// Such as `amd64`.
+    package let architecture: String
+    /// The start of its last layer's digest, which finds it in a store with other ids.
+    package let lastLayer: String
+
+    /// Reads the label's value, such as `sha256:DIGEST amd64 d22e8a45fb52`.
+    package init?(_ text: String) {
+        let words = text.split(separator: " ", maxSplits: 3).map { String($0) }
+        guard words.count == 3, let digest = Self.digest(in: words[0]), words[1].utf8.count <= 16,
+            words[1].allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber) }),
+            words[2].utf8.count <= 12, words[2].allSatisfy(\.isHexDigit)
+        else { return nil }
+        (self.digest, architecture, lastLayer) = (digest, words[1], words[2])
+    }
+
+    /// Takes the digests as an engine shows them, each after `sha256:`.
+    package init?(configuration: String, architecture: String, layers: [String]) {
+        self.init("\(configuration) \(architecture) \(Self.mark(of: layers))")
+    }
+
+    /// The hexadecimal part of `sha256:DIGEST`; nil for any other text.
+    package static func digest(in text: String) -> String? {
+        let digits = text.utf8.dropFirst(7)
+        let isValid = digits.allSatisfy { (48...57).contains($0) || (97...102).contains($0) }
+        return text.hasPrefix("sha256:") && digits.count == 64 && isValid
+            ? String(text.dropFirst(7)) : nil
+    }
+
+    /// The `lastLayer` of an image with these layers.
+    package static func mark(of layers: [String]) -> String {
+        String(layers.last.flatMap(digest)?.prefix(12) ?? "0")
+    }
+
+    /// The label's value.
+    package var description: String { "sha256:\(digest) \(architecture) \(lastLayer)" }
+    /// As `docker image ls` shortens an id.
+    package var shortDigest: String { String(digest.prefix(12)) }
+
+    /// Whether a machine can run this build itself.
+    package func runs(on platform: Platform) -> Bool {
+        platform.usual.architecture == architecture
+    }
+
+    /// Orders builds by their digests.
+    package static func < (left: Self, right: Self) -> Bool { left.description < right.description }
+}
+
+extension ContainerSpec {
+    /// Nil for an image that nodes pull.
+    package var build: ImageBuild? {
+        get { labels[ServiceLabel.build].flatMap { ImageBuild($0) } }
+        set { labels[ServiceLabel.build] = newValue?.description }
+    }
+}
+
+extension NodeDescription {
+    /// The names of builds for other architectures under which the node has an image of its own.
+    package var ownImages: [String] {
+        get { engine?.labels["waggle.images"]?.split(separator: " ").map { String($0) } ?? [] }
+        set {
+            engine?.labels["waggle.images"] =
+                newValue.isEmpty ? nil : newValue.prefix(200).joined(separator: " ")
+        }
+    }
+}
+
+extension Node {
+    /// Whether the node can get the build, or has an image in its place.
+    func admits(_ build: ImageBuild, named name: String) -> Bool {
+        guard level >= .images, let description else { return false }
+        return build.runs(on: description.platform ?? Platform())
+            || description.ownImages.contains(name)
+    }
+}

@@ -1,0 +1,299 @@
+package import Base
+import DequeModule
+
+/// The leader's work for local builds: which node copies which build from where.
+///
+/// It asks the nodes which builds they have, and compares that with what their tasks wait for. Each
+/// question names the builds in use, so a node can remove its copies of all others. Nothing is
+/// stored: a new leader asks again.
+package struct ImageCourier: ~Copyable, Engine {
+    /// What a node is told and asked.
+    package struct Survey: Hashable, Sendable {
+        /// All builds in use.
+        package var builds: [ImageBuild] = []
+        /// The names of those for other architectures.
+        package var foreignNames: [String] = []
+        /// Why a build that its tasks wait for does not arrive, by digest.
+        package var obstacles: [String: String] = [:]
+        /// The builds about which it has to keep a note in its description.
+        package var awaited: [ImageBuild] = []
+    }
+
+    /// A node's answer.
+    package struct Stock: Hashable, Sendable {
+        /// The digests of the builds in use that it has.
+        package let digests: Set<String>
+        /// Whether it has copies that it could not remove yet.
+        package let hasLeftovers: Bool
+
+        /// Takes the two parts of the answer.
+        package init(digests: Set<String>, hasLeftovers: Bool) {
+            (self.digests, self.hasLeftovers) = (digests, hasLeftovers)
+        }
+    }
+
+    /// One transfer.
+    package struct Copy: Hashable, Sendable {
+        package let build: ImageBuild
+        /// The image's name in a spec.
+        package let name: String
+        package let source: NodeID
+        package let sourceName: String
+        package let target: NodeID
+
+        fileprivate var need: ImageDemand.Need { .init(node: target, build: build) }
+    }
+
+    /// The state, and the results of outputs.
+    package enum Input: Sendable {
+        case state(ClusterState)
+        /// The stock is nil if the node did not answer.
+        case surveyed(NodeID, Stock?)
+        case copied(Copy, failure: String?)
+    }
+
+    /// A survey or a copy needs its result as an input.
+    package enum Output: Hashable, Sendable {
+        case survey(NodeID, Survey)
+        case copy(Copy)
+        /// End a copy early; it still has its result.
+        case cancel(Copy)
+    }
+
+    /// It wakes for surveys and retries alike.
+    package enum WakeReason: Hashable, Sendable { case due }
+
+    private enum Rules {
+        static let surveysMax = 16
+        /// All transfers pass through the leader, which also has to send heartbeats.
+        static let copiesMax = 4
+        static let copiesPerNodeMax = 2
+        /// Between two surveys of a node whose tasks wait.
+        static let waitingMilliseconds: UInt64 = 2_000
+        /// The same while no node has a build that is needed, or the node did not answer.
+        static let searchMilliseconds: UInt64 = 10_000
+        static let restMilliseconds: UInt64 = 60_000
+        /// The scheduler gets this time to place tasks, whose copies make a spare one needless.
+        static let spareMilliseconds: UInt64 = 2_000
+        static let retryMillisecondsMax: UInt64 = 60_000
+    }
+
+    /// What is known of a node.
+    private struct Holder {
+        var stock: Stock?
+        /// The `generation` of its last survey.
+        var generation = 0
+        var isAsked = false
+        var hasFailed = false
+        var answeredAt: Moment
+        var obstacles: [String: String] = [:]
+        var awaited: [ImageBuild] = []
+    }
+
+    private struct Retry {
+        var count = 0
+        var notBefore = Moment.zero
+        var cause = ""
+    }
+
+    private var demand = ImageDemand()
+    /// Rises when the builds change.
+    private var generation = 0
+    private var changedAt = Moment.zero
+    private var holders: [NodeID: Holder] = [:]
+    private var copies: [Copy] = []
+    private var retries: [ImageDemand.Need: Retry] = [:]
+    private var due: Moment?
+    private var outputs = Deque<Output>()
+
+    /// Begins without knowledge of any node.
+    package init() {}
+
+    /// Takes the input, and begins what follows from it.
+    package mutating func handle(_ input: consuming Input, at now: Moment) {
+        switch input {
+        case .state(let state): take(ImageDemand(state), at: now)
+        case .surveyed(let node, let stock):
+            holders[node]?.isAsked = false
+            holders[node]?.answeredAt = now
+            holders[node]?.hasFailed = stock == nil
+            holders[node]?.stock = stock
+        case .copied(let copy, let failure): finish(copy, failure, at: now)
+        }
+        wake(at: now)
+    }
+
+    /// Begins the copies and surveys that are due.
+    package mutating func wake(at now: Moment) {
+        due = nil
+        let missing = demand.needs.filter { need in
+            !has(need.node, need.build)
+                && demand.nodes.contains { $0.id == need.node && $0.runs(need.build) }
+        }
+        for need in missing { begin(need, at: now) }
+        for build in demand.builds.keys.sorted()
+        where !missing.contains(where: { $0.build == build && retries[$0] == nil }) {
+            keepSpare(of: build, at: now)
+        }
+        survey(missing, at: now)
+    }
+
+    /// Nil while nothing is due.
+    package var nextWake: (moment: Moment, reason: WakeReason)? { due.map { ($0, .due) } }
+
+    /// The oldest output that was not taken yet.
+    package mutating func next() -> Output? { outputs.popFirst() }
+
+    private mutating func take(_ new: ImageDemand, at now: Moment) {
+        if new.builds != demand.builds { (generation, changedAt) = (generation + 1, now) }
+        demand = new
+        let ids = Set(new.nodes.map(\.id))
+        // A node that hangs keeps its connection open.
+        for copy in copies
+        where !ids.isSuperset(of: [copy.source, copy.target]) || new.builds[copy.build] == nil {
+            outputs.append(.cancel(copy))
+        }
+        holders = holders.filter { ids.contains($0.key) || $0.value.isAsked }
+        retries = retries.filter { new.builds[$0.key.build] != nil && ids.contains($0.key.node) }
+        for id in ids where holders[id] == nil { holders[id] = Holder(answeredAt: now) }
+    }
+
+    /// Returns whether the moment has come; otherwise wakes then.
+    private mutating func isDue(_ moment: Moment, at now: Moment) -> Bool {
+        if moment > now { due = min(due ?? moment, moment) }
+        return moment <= now
+    }
+
+    // MARK: Copies
+
+    private func has(_ node: NodeID, _ build: ImageBuild) -> Bool {
+        holders[node]?.stock?.digests.contains(build.digest) == true
+    }
+
+    /// Whether the node has answered since the builds changed; an older survey would remove a copy.
+    private func isInformed(_ node: NodeID) -> Bool {
+        holders[node].map { $0.generation == generation && !$0.isAsked && !$0.hasFailed } ?? false
+    }
+
+    private func isBusy(_ node: NodeID) -> Bool {
+        copies.count { $0.source == node || $0.target == node } >= Rules.copiesPerNodeMax
+    }
+
+    private mutating func begin(_ need: ImageDemand.Need, at now: Moment) {
+        let retry = retries[need] ?? Retry()
+        guard copies.count < Rules.copiesMax, isInformed(need.node), !isBusy(need.node),
+            !copies.contains(where: { $0.need == need }), isDue(retry.notBefore, at: now)
+        else { return }
+        let sources = demand.nodes.filter { has($0.id, need.build) && !isBusy($0.id) }
+        guard !sources.isEmpty, let name = demand.builds[need.build]?.first else { return }
+        // After a failure another source gets its turn.
+        let source = sources[retry.count % sources.count]
+        let copy = Copy(
+            build: need.build,
+            name: name,
+            source: source.id,
+            sourceName: source.callName,
+            target: need.node
+        )
+        copies.append(copy)
+        outputs.append(.copy(copy))
+    }
+
+    private mutating func keepSpare(of build: ImageBuild, at now: Moment) {
+        guard demand.nodes.count(where: { has($0.id, build) }) == 1,
+            !copies.contains(where: { $0.build == build }),
+            isDue(changedAt.advanced(milliseconds: Rules.spareMilliseconds), at: now)
+        else { return }
+        let spare = demand.nodes
+            .filter { $0.runs(build) && !has($0.id, build) && holders[$0.id]?.hasFailed == false }
+            .map { ImageDemand.Need(node: $0.id, build: build) }
+            .min { retries[$0]?.count ?? 0 < retries[$1]?.count ?? 0 }
+        if let spare { begin(spare, at: now) }
+    }
+
+    private mutating func finish(_ copy: Copy, _ failure: String?, at now: Moment) {
+        copies.removeAll { $0 == copy }
+        guard let failure else {
+            retries[copy.need] = nil
+            let digests = holders[copy.target]?.stock?.digests ?? []
+            holders[copy.target]?.stock = Stock(
+                digests: digests.union([copy.build.digest]),
+                hasLeftovers: false
+            )
+            // The build may have gone out of use meanwhile.
+            holders[copy.target]?.generation = -1
+            return
+        }
+        var retry = retries[copy.need] ?? Retry()
+        let pause = min(1_000 << UInt64(min(retry.count, 10)), Rules.retryMillisecondsMax)
+        retry.count += 1
+        retry.notBefore = now.advanced(milliseconds: pause)
+        retry.cause =
+            "copying the image from \(copy.sourceName) failed, and is tried again: \(failure)"
+        retries[copy.need] = retry
+        // The source may have lost the image.
+        holders[copy.source]?.generation = -1
+    }
+
+    // MARK: Surveys
+
+    private mutating func survey(_ missing: [ImageDemand.Need], at now: Moment) {
+        let lost = Set(missing.map(\.build)).filter { build in
+            !demand.nodes.contains { has($0.id, build) }
+        }
+        let isSearched = demand.nodes.allSatisfy { node in
+            holders[node.id].map {
+                $0.generation == generation && ($0.stock != nil || $0.hasFailed)
+            }
+                ?? false
+        }
+        var obstacles: [NodeID: [String: String]] = [:]
+        for need in missing {
+            let name = demand.builds[need.build]?.first ?? ""
+            obstacles[need.node, default: [:]][need.build.digest] =
+                lost.contains(need.build) && isSearched
+                ? "no reachable node has the build \(need.build.shortDigest) of \(name); "
+                    + "start a node that has it, or build and deploy again"
+                : retries[need]?.cause
+        }
+        let waiting = Set(demand.needs.map(\.node))
+        var room = Rules.surveysMax - holders.values.count(where: \.isAsked)
+        for node in demand.nodes.filter({ waiting.contains($0.id) }) + demand.nodes where room > 0 {
+            guard let holder = holders[node.id], !holder.isAsked else { continue }
+            let own = obstacles[node.id] ?? [:]
+            let awaited = demand.awaited.filter { $0.node == node.id }.map(\.build)
+            if holder.generation == generation, holder.obstacles == own, holder.awaited == awaited {
+                let pause = pause(of: holder, isWaiting: waiting.contains(node.id), !lost.isEmpty)
+                guard let pause, isDue(holder.answeredAt.advanced(milliseconds: pause), at: now)
+                else { continue }
+            }
+            room -= 1
+            ask(node, own, awaited)
+        }
+    }
+
+    /// The time between two surveys; nil if the node is known to have nothing.
+    private func pause(of holder: Holder, isWaiting: Bool, _ isSearching: Bool) -> UInt64? {
+        if isWaiting { return Rules.waitingMilliseconds }
+        if demand.builds.isEmpty {
+            return holder.stock?.hasLeftovers == false ? nil : Rules.restMilliseconds
+        }
+        return isSearching || holder.hasFailed ? Rules.searchMilliseconds : Rules.restMilliseconds
+    }
+
+    private mutating func ask(_ node: Node, _ obstacles: [String: String], _ awaited: [ImageBuild])
+    {
+        var survey = Survey(
+            builds: demand.builds.keys.sorted(),
+            obstacles: obstacles,
+            awaited: awaited
+        )
+        survey.foreignNames = survey.builds.filter { !node.runs($0) }
+            .flatMap { demand.builds[$0] ?? [] }
+        holders[node.id]?.isAsked = true
+        holders[node.id]?.generation = generation
+        holders[node.id]?.obstacles = obstacles
+        holders[node.id]?.awaited = awaited
+        outputs.append(.survey(node.id, survey))
+    }
+}
