@@ -62,19 +62,13 @@ package struct DockerRoutes: Sendable {
             state = newest ?? manager.state
             isOutdated = newest == nil
         }
-        var node = await swarm.node()
-        node.machine.apiVersion = swarm.engine.versions.upperBound
-        if docker.method == "POST" { node.socketDirectories = swarm.environment.socket.directories }
-        if request.route == .info {
-            node.problems = await swarm.problems(of: node, isThorough: false).map(\.text)
+        let node: DockerNode
+        do {
+            node = try await swarm.node(for: docker, in: state)
+        } catch {
+            return whole(.failure(error))
         }
-        var ids = IDGenerator(seed: KernelRandom.uint64())
-        let answer = DockerAPI.answer(
-            docker,
-            state: state,
-            node: node,
-            seed: DockerSeed(id: "\(ids.next(Service.self))", time: .now)
-        )
+        let answer = DockerAPI.answer(docker, state: state, node: node, seed: .random)
         if isOutdated, docker.method != "GET", answer.dependsOnState {
             return whole(.failure(manager?.faultWithoutLeader ?? .noLeader))
         }
@@ -175,6 +169,30 @@ package struct DockerRoutes: Sendable {
         if task.node == swarm.running.member?.id, text == task.status.container?.id { return nil }
         // A manager needs no engine of its own to reach other nodes.
         return await (try? swarm.engine.proxy())?.inspect(text) == nil ? (task, name) : nil
+    }
+}
+
+extension LocalNode {
+    /// The node with everything that the answer to this request depends on.
+    func node(
+        for request: DockerRequest,
+        in state: ClusterState
+    ) async throws(DockerFault) -> DockerNode {
+        var node = await node()
+        node.machine.apiVersion = engine.versions.upperBound
+        if request.method == "POST" { node.socketDirectories = environment.socket.directories }
+        if request.route == .info {
+            node.problems = await problems(of: node, isThorough: false).map(\.text)
+        }
+        node.image = try await image(for: request, in: state)
+        return node
+    }
+}
+
+extension DockerSeed {
+    static var random: DockerSeed {
+        var ids = IDGenerator(seed: KernelRandom.uint64())
+        return DockerSeed(id: "\(ids.next(Service.self))", time: .now)
     }
 }
 

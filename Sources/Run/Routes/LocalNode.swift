@@ -41,6 +41,7 @@ package struct RunningParts: Sendable {
     package var member: Member?
     package var manager: (any LocalManager)?
     package var agent: Agent?
+    package var images: ImageStore?
     package var standalone: StandaloneContainers?
     package var networkEvents: NetworkEvents?
     package var paths: PathMonitor?
@@ -106,6 +107,9 @@ extension LocalNode {
         }
         calls.register(.volumes) { [weak self] call, _, _ in
             try await VolumeCall.serve(call, with: self?.running.agent?.engine)
+        }
+        calls.register(.images) { [weak self] call, _, _ in
+            try await ImageCall.serve(call, on: self?.running)
         }
         calls.register(.examination) { [weak self] call, _, _ in
             guard let self else { return }

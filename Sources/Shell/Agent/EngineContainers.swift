@@ -214,7 +214,7 @@ extension EngineClient {
     }
 
     /// Escapes all characters but those that references have.
-    private static func escapePath(_ image: String) -> String {
+    package static func escapePath(_ image: String) -> String {
         image.split(separator: "/", omittingEmptySubsequences: false)
             .map { escape(String($0)).replacing("%3A", with: ":").replacing("%40", with: "@") }
             .joined(separator: "/")

@@ -7,6 +7,8 @@ package import LinuxSystem
 package struct EngineSettings: Hashable, Sendable {
     /// Whether it runs with `--selinux-enabled`.
     package private(set) var hasSELinux = false
+    /// Whether containerd keeps dockerd's images, whose ids are then not their configurations'.
+    package private(set) var hasContainerdStore = false
     package private(set) var forbidsNewPrivileges = false
     /// Whether it has the program `docker-init`.
     package private(set) var hasInitProgram = false
@@ -31,6 +33,11 @@ package struct EngineSettings: Hashable, Sendable {
     /// Reads the answers to `/info` and `/version`.
     init(info: JSONValue, version: JSONValue) {
         let options = info["SecurityOptions"]?.arrayValue ?? []
+        hasContainerdStore =
+            info["DriverStatus"]?.arrayValue?.contains([
+                "driver-type", "io.containerd.snapshotter.v1",
+            ])
+            == true
         hasSELinux = options.contains("name=selinux")
         forbidsNewPrivileges = options.contains("name=no-new-privileges")
         let components = version["Components"]?.arrayValue ?? []

@@ -59,7 +59,11 @@ struct StepRunner: Sendable {
         switch step {
         case .pull:
             guard let spec = task.template.value.spec.container else { break }
-            try await pull(spec)
+            if spec.build == nil {
+                try await pull(spec)
+            } else {
+                _ = try await hooks.machine.findBuild(spec, engine)
+            }
         case .create: return .container(try await create(task))
         case .start(let container): return try await start(container, of: task)
         case .wire(let pid):
@@ -96,6 +100,9 @@ struct StepRunner: Sendable {
             ? try own.container(mode: mode, relabelling: files)
             : try own.container(mode: mode, files)
         if let first = networks.first { body = own.placing(body, on: first) }
+        if own.spec.build != nil {
+            body["Image"] = .string(try await hooks.machine.findBuild(own.spec, engine))
+        }
         let whole = try await hooks.adjust(engine.isPodman ? Podman.body(body) : body, task, engine)
         return try await engine.with(networks) {
             try await engine.create(task.displayName, whole, for: task.id)

@@ -62,7 +62,8 @@ extension DockerCall {
         spec.setRegistryAuth(registryAuth)
         try checkTasks(spec, after: nil)
         try review.checkTemplates(spec, after: nil)
-        let warnings = review.warnings(spec, fields)
+        let notes = try BuildChoice(call: self).settle(&spec, after: nil)
+        let warnings = review.warnings(spec, fields).adding(notes)
         guard let id = ServiceID(seed.id) else { preconditionFailure("\(seed.id) is no id") }
         return .propose([.createService(id, spec)] + more(id)) { outcomes in
             let created = DockerReply.json(
@@ -89,11 +90,12 @@ extension DockerCall {
         if spec.annotations.labels[ServiceLabel.schedule] != nil,
             spec.task.forceUpdate > old.spec.task.forceUpdate
         {
-            warnings = .strings(
-                Optional(warnings).texts + [
-                    "--force starts no run of a scheduled job; use 'waggle jobs run \(old.name)'"
-                ]
-            )
+            warnings = warnings.adding([
+                "--force starts no run of a scheduled job; use 'waggle jobs run \(old.name)'"
+            ])
+        }
+        if request.parameter("rollback") != "previous" {
+            warnings = warnings.adding(try BuildChoice(call: self).settle(&spec, after: old))
         }
         let updated = DockerReply.json(["Warnings": warnings])
         switch request.parameter("rollback") ?? "" {
@@ -137,6 +139,13 @@ extension DockerCall {
             )
         }
         throw .missing("network", target)
+    }
+}
+
+extension JSONValue {
+    /// A list of warnings with further ones; null stays if there are none.
+    fileprivate func adding(_ warnings: [String]) -> JSONValue {
+        warnings.isEmpty ? self : .strings(Optional(self).texts + warnings)
     }
 }
 

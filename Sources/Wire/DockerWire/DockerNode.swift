@@ -80,6 +80,8 @@ package struct DockerNode: Sendable {
     package var containers = LocalContainers()
     /// The node's directories that have the engine's own socket, such as `/run`.
     package var socketDirectories: [String] = []
+    /// The answer to the request's `ImageQuestion`; nil if the engine has no such image.
+    package var image: ManagerImage?
     /// The file of a time zone such as `Europe/Berlin`; nil if the machine does not know it.
     package var zoneFile: @Sendable (String) -> [UInt8]? = { _ in nil }
 

@@ -4,7 +4,7 @@ import SwarmCore
 extension SpecReview {
     private static let serviceLabels = [
         ServiceLabel.schedule, ServiceLabel.zone, ServiceLabel.after, ServiceLabel.devices,
-        ServiceLabel.volumes,
+        ServiceLabel.volumes, ServiceLabel.image,
         ContainerLabel.socket, "waggle.rebalance", "waggle.strategy",
     ]
     private static let containerLabels = [ServiceLabel.devices, ContainerLabel.socket]
@@ -176,7 +176,10 @@ extension SpecReview {
     /// Warnings about labels that look like Waggle's and have no effect.
     func unknownLabels(in spec: ServiceSpec) -> [String] {
         let own = spec.annotations.labels
-        let hidden = [ServiceLabel.zoneRule, ServiceLabel.zoneChanges, ServiceLabel.taskDevices]
+        let hidden = [
+            ServiceLabel.zoneRule, ServiceLabel.zoneChanges, ServiceLabel.taskDevices,
+            ServiceLabel.build,
+        ]
         let misplaced = (spec.task.container?.labels ?? Labels()).unknown(
             besides: Self.containerLabels + hidden
         )

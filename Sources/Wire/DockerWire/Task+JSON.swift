@@ -7,6 +7,7 @@ struct TaskWriter {
     /// Of the last task, since successive ones often have the same.
     private var last: (template: Shared<TaskTemplate>, spec: JSONValue)?
     private var networks: [NetworkID: JSONValue?] = [:]
+    private var buildWaits: [ServiceID: [TaskID: String]] = [:]
 
     init(_ state: ClusterState) { self.state = state }
 
@@ -24,7 +25,15 @@ struct TaskWriter {
             let addresses = place.addresses.map { $0.description }
             attachments.append(["Network": network, "Addresses": .strings(addresses)])
         }
-        return task.json(spec: spec, attachments: attachments)
+        var json = task.json(spec: spec, attachments: attachments)
+        if let wait = buildWait(of: task) { json["Status"]?["Err"] = .string(wait) }
+        return json
+    }
+
+    private mutating func buildWait(of task: SwarmTask) -> String? {
+        guard task.observed < .assigned, let service = task.service else { return nil }
+        if buildWaits[service] == nil { buildWaits[service] = state.buildWaits(of: service) }
+        return buildWaits[service]?[task.id]
     }
 
     private mutating func network(_ id: NetworkID) -> JSONValue? {

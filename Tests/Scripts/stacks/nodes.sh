@@ -2,8 +2,9 @@
 # Nodes for the scenarios: node1 is the manager at 192.0.2.1, node2 a worker at 192.0.2.2. The scenario itself is a client
 # at 192.0.2.254, in a network namespace with no other interface, and `docker` talks to the manager.
 # A scenario whose settings.sh sets `machines` gets so many nodes, and no swarm; `engine_flags` are for dockerd.
+# `stores[N]` gives a node `podman`, or dockerd with `containerd`'s image store.
 declare images machines root waggle work
-declare -a daemons engines engine_flags
+declare -a daemons engines engine_flags stores
 
 on() { docker -H "unix://$work/$1/waggle.sock" "${@:2}"; }
 waggle_on() { WAGGLE_SOCKET=$work/$1/waggle.sock "$waggle" "${@:2}"; }
@@ -25,7 +26,7 @@ start_daemon() {
 kill_daemon() { { kill -KILL "${daemons[$1]}" && wait "${daemons[$1]}"; } 2> /dev/null || true; }
 
 start_nodes() {
-    local n
+    local n engine
     mount -t tmpfs run /run
     ln -s "$work/1/engine/engine.sock" /run/docker.sock
     printf '%s\n' 'link set lo up' 'link add lan up type bridge' 'address add 192.0.2.254/24 dev lan' | ip -batch -
@@ -36,7 +37,15 @@ start_nodes() {
         mount -t tmpfs -o size=512m,mode=700 state "/run/state$n"
         # The engine takes `stop` and `start` from this file, and runs until its standard input ends.
         touch "$work/$n/orders"
-        "$root/fixtures/docker/engine" "node$n" "$work/$n/engine" networks "${engine_flags[@]}" < <(tail -f --pid $$ "$work/$n/orders") &> "$work/$n/ready" &
+        engine=("$root/fixtures/docker/engine" "node$n" "$work/$n/engine" networks "${engine_flags[@]}")
+        case ${stores[n]:-} in
+            podman) engine=("$root/fixtures/docker/podman" "node$n" "$work/$n/engine") ;;
+            containerd)
+                echo '{"features": {"containerd-snapshotter": true}}' > "$work/$n/daemon.json"
+                engine+=(--config-file "$work/$n/daemon.json" --storage-driver native)
+                ;;
+        esac
+        "${engine[@]}" < <(tail -f --pid $$ "$work/$n/orders") &> "$work/$n/ready" &
         engines[n]=$!
         eventually "dockerd runs on node$n" grep -q ready "$work/$n/ready"
         ip link add "port$n" up master lan type veth peer name eth0 netns "node$n"

@@ -13,6 +13,7 @@ final class NodeParts: Sendable {
     let node: RunningNode
     /// Nil without a container engine.
     let agent: Agent?
+    let images: ImageStore
     let networks: any NodeNetworks
     private let machine: DockerNode.Machine
     private let jobs: AsyncStream<NetworkUpkeep.Job>.Continuation
@@ -28,6 +29,8 @@ final class NodeParts: Sendable {
         let (machine, networks) = (settings.machine, host.networks(of: node))
         var hooks = networks.hooks
         hooks.machine.warn = { logger.warning("\($0)") }
+        let images = ImageStore(platform: machine.platform)
+        hooks.machine.findBuild = { try await images.reference(for: $0, $1) }
         let own = AgentNode(id: node.id, hostname: machine.name, platform: machine.platform)
         let agent = settings.engineSocket.map { socket in
             Agent(socketPath: socket, node: own, hooks: hooks) { node.post(.work($0)) }
@@ -35,6 +38,7 @@ final class NodeParts: Sendable {
         let (waiting, jobs) = AsyncStream.makeStream(of: NetworkUpkeep.Job.self)
         self.node = node
         self.agent = agent
+        self.images = images
         self.networks = networks
         self.machine = machine
         self.jobs = jobs
@@ -85,6 +89,7 @@ final class NodeParts: Sendable {
         facts.whole = agent == nil ? machine.description : agent?.status.description
         if var whole = facts.whole {
             whole.level = .current
+            images.describe(&whole)
             networks.describe(&whole)
             facts.whole = whole
         }

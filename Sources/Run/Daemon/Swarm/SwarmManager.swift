@@ -126,6 +126,8 @@ final class SwarmManager: Sendable {
         identity = Mutex(member.identity)
         late.set(raft)
         try leadership.start { [raft] entry, end in raft.propose(entry) { end(ProposalEnd($0)) } }
+        let views = board.values()
+        Task { await ImageDelivery(port: port).run(views.map { $0.isLeading ? $0.state : nil }) }
     }
 
     /// What connections to other managers need.

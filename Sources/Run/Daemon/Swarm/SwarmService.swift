@@ -46,6 +46,7 @@ final class SwarmService<Machine: ServingHost>: LocalNode {
         var parts = status.parts == nil ? RunningParts() : host.networkParts
         parts.member = status.phase.activeMember
         (parts.manager, parts.agent) = (status.manager, status.parts?.agent)
+        parts.images = status.parts?.images
         return parts
     }
 

@@ -1,0 +1,151 @@
+import Agent
+import ClusterPort
+import DockerWire
+import SwarmCore
+import Waiting
+
+/// A node's end of the leader's calls about local builds; the leader passes the data on.
+///
+///     source                                  target
+///     Order -> the build's layers             Order with the layers -> how many it has
+///     that number -> archive without them     archive -> true
+struct ImageCall: Sendable {
+    enum Order: Codable {
+        case survey(Survey)
+        case send(build: String)
+        case receive(build: String, name: String, source: String, layers: [String])
+    }
+
+    struct Survey: Codable {
+        let builds: [String]
+        let foreignNames: [String]
+        let obstacles: [String: String]
+        let awaited: [String]
+    }
+
+    struct Stock: Codable {
+        var digests: [String] = []
+        var hasLeftovers = false
+    }
+
+    let call: IncomingCall
+    let store: ImageStore
+    let engine: EngineClient
+
+    static func serve(_ call: IncomingCall, on parts: RunningParts?) async throws {
+        guard let engine = parts?.agent?.engine, let store = parts?.images else {
+            throw CallFailure.refused("its container engine does not answer")
+        }
+        try await call.accept()
+        let end = ImageCall(call: call, store: store, engine: engine)
+        switch try await call.readMessage() as Order {
+        case .survey(let survey):
+            try await call.writeMessage(try await store.survey(survey, engine))
+        case .send(let build): try await end.send(try parse(build))
+        case .receive(let build, let name, let source, let layers):
+            try await end.receive(try parse(build), named: name, from: source, layers: layers)
+        }
+    }
+
+    private static func parse(_ text: String) throws(CallFailure) -> ImageBuild {
+        guard let build = ImageBuild(text) else { throw .refused("invalid request") }
+        return build
+    }
+
+    private func send(_ build: ImageBuild) async throws {
+        guard let id = try await store.find(build, engine), let image = try await engine.image(id)
+        else { throw CallFailure.refused("it does not have the image any more") }
+        try await call.writeMessage(image.layers)
+        let count = max(0, try await call.readMessage() as Int)
+        var names = image.layers.map { ImageBuild.digest(in: $0) ?? $0 }
+        if count > 0, !engine.namesLayersByDigest {
+            names = try await engine.save(id, .scan).layers.map { $0 ?? "" }
+        }
+        // A layer may occur twice.
+        let known = Set(names.prefix(count)).subtracting(names.dropFirst(count) + [""])
+        try await engine.save(id, .filter { name in known.contains { name.contains($0) } }) {
+            try await call.write($0)
+        }
+        try await call.write(TarWriter.trailer)
+        try await call.finishReply()
+    }
+
+    private func receive(
+        _ build: ImageBuild,
+        named name: String,
+        from source: String,
+        layers: [String]
+    )
+        async throws
+    {
+        let tag = ImageStore.tag(of: build, named: name)
+        defer { store.notes.change { $0.progress[build.digest] = nil } }
+        func show(_ text: String) { store.notes.change { $0.progress[build.digest] = text } }
+        show("copying the image from \(source)")
+        let base = try await store.base(for: layers, engine)
+        try await call.writeMessage(base.count)
+        do {
+            try await engine.load { write in
+                let own = try await pass(write) {
+                    show("copying the image from \(source): \($0 >> 20) MiB")
+                }
+                guard own.digest == build.digest else {
+                    throw CallFailure.refused("the image that arrived is another one")
+                }
+                show("unpacking the image")
+                try await write(try await complete(own, on: base, tag: tag, write))
+            }
+            guard try await engine.image(tag)?.layers == layers else {
+                throw CallFailure.refused("the engine has loaded another image")
+            }
+        } catch {
+            // In a task of its own, since this one may be cancelled.
+            await Task { try? await engine.delete("/images/\(tag)?noprune=1") }.value
+            throw error
+        }
+        store.notes.change { $0.obstacles[build.digest] = nil }
+        try await call.writeMessage(true)
+    }
+
+    /// Passes the source's files to the engine; `progress` gets the number of bytes once a second.
+    private func pass(
+        _ write: ([UInt8]) async throws -> Void,
+        progress: (Int) -> Void
+    )
+        async throws -> ImageArchive.Contents
+    {
+        var (archive, bytes) = (ImageArchive(.number("new")), 0)
+        var next = ContinuousClock.now + .seconds(1)
+        while let part = try await call.read() {
+            let passed = try archive.read(part)
+            if !passed.isEmpty { try await write(passed) }
+            bytes += part.count
+            if .now < next { continue }
+            next = .now + .seconds(1)
+            progress(bytes)
+        }
+        return try archive.contents()
+    }
+
+    /// Returns the archive's end; an engine that wants all layers gets the others from itself.
+    private func complete(
+        _ own: ImageArchive.Contents,
+        on base: (id: String, count: Int),
+        tag: String,
+        _ write: ([UInt8]) async throws -> Void
+    ) async throws -> [UInt8] {
+        var known = [String?](repeating: "known", count: base.count)
+        if base.count > 0, !engine.loadsPartially {
+            known = Array(
+                try await engine.save(base.id, .number("old"), to: write).layers.prefix(base.count)
+            )
+        }
+        let layers = own.layers.indices.compactMap { place in
+            own.layers[place] ?? (place < known.count ? known[place] : nil)
+        }
+        guard layers.count == own.layers.count else {
+            throw CallFailure.refused("the archive lacks a layer")
+        }
+        return ImageArchive.ending(configuration: own.configuration, layers: layers, tag: tag)
+    }
+}

@@ -1,0 +1,118 @@
+# shellcheck shell=bash
+# Local builds reach every node: node1 has dockerd's older store, node2 containerd's, and node3 podman.
+declare work
+
+cat > "$work/registry.yml" << END
+{version: 0.1, log: {level: error}, storage: {filesystem: {rootdirectory: $work/registry}}, http: {addr: ":5000"}}
+END
+timeout 20m docker-registry serve "$work/registry.yml" &> "$work/registry.log" &
+registry=$!
+trap 'kill "$registry"; stop_nodes' EXIT
+
+check "the swarm is created" docker swarm init --advertise-addr 192.0.2.1
+for n in 2 3; do check "node$n joins" on "$n" swarm join --token "$(docker swarm join-token -q manager)" 192.0.2.1:2377; done
+eventually "all are managers" prints '^3$' sh -c 'docker node ls | grep -cE "Ready +Active +(Leader|Reachable)"'
+
+mkdir "$work/app"
+head -c 8M /dev/urandom > "$work/app/large"
+printf 'FROM box:1\nCOPY large /\nCOPY v /www/\n' > "$work/app/Dockerfile"
+# build NODE NAME TEXT; podman has no BuildKit.
+build() {
+    echo "$3" > "$work/app/v"
+    DOCKER_BUILDKIT=$(($1 < 3)) check "node$1 builds $3" on "$1" build -q -t "$2" "$work/app"
+}
+# ship NODE NAME [FLAG...]
+ship() { IMAGE=$2 on "$1" stack deploy --detach=true -c stack.yml "${@:3}" shop 2>&1; }
+# answer TEXT [NODE...]
+answer() { local n; for n in ${2:-1 2 3}; do prints "^$1\$" get "192.0.2.$n:8080/v" || return; done; }
+tasks() { docker service ps -q -f desired-state=running shop_web | sort; }
+copies() { on "$1" image ls --format '{{.Repository}}:{{.Tag}}' | grep '^waggle.invalid/' || true; }
+has_copies() { [ "$(copies "$1" | wc -l)" -eq "$2" ]; }
+received() { at "$1" awk '/eth0/ { print $2 }' /proc/net/dev; }
+
+for builder in 1 2 3; do
+    build "$builder" myapp "first$builder"
+    check "it is deployed" ship "$builder" myapp
+    eventually "every node answers from it" answer "first$builder"
+    other=$((builder % 3 + 1))
+    before=$(received "$other")
+    build "$builder" myapp "second$builder"
+    check "the deploy names the build" prints 'using the local build [0-9a-f]{12} of myapp' ship "$builder" myapp --resolve-image never
+    eventually "every node answers from the new build" answer "second$builder"
+    check "without the layers that it had" test $(($(received "$other") - before)) -lt 2000000
+    before=$(tasks)
+    build "$builder" myapp "second$builder"
+    check "an equal build is deployed" ship "$builder" myapp
+    sleep 1
+    check "and restarts nothing" test "$before" = "$(tasks)"
+done
+
+docker image rm -f myapp > /dev/null
+check "a manager without the image keeps the build" prints 'keeping its local build' ship 1 myapp
+check "and the tasks" test "$before" = "$(tasks)"
+eventually "copies that no spec uses are removed" has_copies 1 1
+eventually "also from containerd's store" has_copies 2 1
+check "the builder keeps its own image" on 2 image inspect myapp
+
+# Images that were pushed, retagged and loaded.
+for n in 1 2 3; do
+    pushed=192.0.2.254:5000/app$n:1
+    build "$n" "$pushed" "pushed$n"
+    check "node$n pushes" on "$n" push "$pushed"
+    check "a pushed image is no local build" not prints 'local build' ship "$n" "$pushed" --resolve-image never
+    eventually "nodes pull it" answer "pushed$n"
+    on "$n" tag "$pushed" "retagged$n"
+    check "under another name it is local" prints 'using the local build' ship "$n" "retagged$n"
+    build "$n" "loaded$n" "loaded$n"
+    on "$n" save "loaded$n" > "$work/saved.tar"
+    on $((n % 3 + 1)) load -qi "$work/saved.tar" > /dev/null
+    check "so is a loaded image" prints 'using the local build' ship $((n % 3 + 1)) "loaded$n"
+    eventually "every node answers from it" answer "loaded$n"
+done
+pushed=192.0.2.254:5000/app1:1
+build 1 "$pushed" unpushed
+check "a rebuilt image that was not pushed gets a warning" prints 'another image than the registry' ship 1 "$pushed"
+eventually "and the tasks get the registry's" answer pushed1
+LABEL=waggle.image=local check "the label chooses the local one" ship 1 "$pushed"
+eventually "which then runs" answer unpushed
+
+# Faults.
+reason() { docker service ps --no-trunc --format '{{.Node}} {{.Error}}' shop_web; }
+in_engine() { nsenter --mount --target "$(cat "$work/1/engine/engine.pid")" "$@"; }
+head -c 24M /dev/urandom > "$work/app/large"
+build 2 myapp large
+in_engine mount -t tmpfs -o size=1m full "$work/1/engine/data/tmp"
+tc qdisc add dev port3 root tbf rate 8mbit burst 64k latency 50ms
+check "a large build is deployed" ship 2 myapp
+eventually "a task shows the progress of its copy" prints 'node3: copying the image from node.: [0-9]+ MiB' reason
+kill_daemon 3
+tc qdisc del dev port3 root
+check "a copy that is cut off leaves no image" not prints myapp:"$(on 2 service inspect shop_web | grep -oPm1 'build": "sha256:\K\w+')" \
+    docker -H "unix://$work/3/engine/engine.sock" image ls --format '{{.Repository}}:{{.Tag}}'
+start_daemon 3
+eventually "a task says that its disk is full" prints 'node1: .*no space left' reason
+check "and the old one goes on" answer unpushed 1
+in_engine umount "$work/1/engine/data/tmp"
+eventually "both copies are tried again" answer large
+
+# The builder is lost.
+build 3 worker one
+check "a service runs only on its builder" on 3 service create -d --name worker --constraint node.hostname==node3 \
+    --stop-signal KILL -p 8081:80 worker /bin/busybox httpd -f -h /www
+spares() { copies 1 && copies 2; }
+eventually "a second node gets a copy" prints worker spares
+build 3 myapp last
+check "a last build is deployed" ship 3 myapp
+eventually "it runs" answer last
+build 1 worker stranger
+kill_daemon 3
+eventually "the service is scaled on a manager with another image of that name" \
+    docker service update -d --constraint-rm node.hostname==node3 --constraint-add node.hostname!=node3 --replicas 4 worker
+eventually "its tasks run" prints '^4$' sh -c 'docker service ps -f desired-state=running worker | grep -cE "node[12] +Running +Running"'
+for slot in 1 2 3 4; do check "worker.$slot has the builder's build" prints '^one$' docker exec "worker.$slot" cat /www/v; done
+check "a rollback" docker service rollback -d shop_web
+eventually "restores the earlier build" answer large '1 2'
+
+check "a build that no node has" docker service create -d --name lost --constraint node.hostname==node2 --no-resolve-image \
+    --container-label "waggle.service.build=sha256:$(printf '%064d' 0) $(docker version -f '{{.Server.Arch}}') 0" lost
+eventually "is never pulled, and its task says why" prints 'no reachable node has the build' docker service ps --no-trunc lost
