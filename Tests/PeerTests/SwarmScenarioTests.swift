@@ -48,6 +48,15 @@ struct SwarmScenarioTests {
     @Test("the engine's settings hold, and a node with an old nft runs what it can")
     func machines() async throws { try await run("machines") }
 
+    @Test(
+        "local builds reach every node, whatever its image store",
+        Requirement.tools("podman", "docker-registry", "tc")
+    )
+    func builds() async throws { try await run("builds") }
+
+    @Test("a plan says what the deploy then does")
+    func plan() async throws { try await run("plan") }
+
     @Test("doctor names each planted fault and no other")
     func doctor() async throws { try await run("doctor") }
 

@@ -189,7 +189,7 @@ package struct Daemon: Sendable {
         }
         let handler = APIExchangeHandler(
             bodyMode: { request in
-                if SwarmRoutes.concerns(request) { return .streamed }
+                if SwarmRoutes.concerns(request) { return SwarmRoutes.bodyMode(of: request) }
                 return isLocal(request) ? .collected : DockerRoutes.bodyMode(of: request)
             },
             answer: { request, input in

@@ -13,6 +13,8 @@ package enum CommandStatus: Int32, Sendable {
     case unreachable = 3
     /// No such object.
     case absent = 4
+    /// `waggle plan` has found changes.
+    case changes = 5
 }
 
 /// The error that ends a command: a status and one line of text.

@@ -22,7 +22,8 @@ package struct Waggle: AsyncParsableCommand {
             CommandGroup(
                 name: "Swarm",
                 subcommands: [
-                    JobsCommand.self, RebalanceCommand.self, VolumeCommand.self, BackupCommand.self,
+                    PlanCommand.self, JobsCommand.self, RebalanceCommand.self, VolumeCommand.self,
+                    BackupCommand.self,
                     RestoreCommand.self, ReconnectCommand.self, ImportCommand.self,
                 ]
             ),
@@ -72,6 +73,8 @@ package struct Waggle: AsyncParsableCommand {
                 try command.run()
             }
             return .done
+        } catch is PlanCommand.HasChanges {
+            return .changes
         } catch {
             if exitCode(for: error) == .success {
                 Console.write(fullMessage(for: error))

@@ -29,7 +29,7 @@ package struct APIClient: Sendable {
                 HTTPRequest(
                     request.method,
                     request.target,
-                    headers: headers,
+                    headers: headers + request.headers.map { HTTPHeader($0.name, $0.value) },
                     body: .whole(request.body)
                 ),
                 timeoutMilliseconds: timeoutMilliseconds

@@ -13,13 +13,26 @@ struct SwarmRoutes: Sendable {
 
     let swarm: SwarmService<SwarmHost>
     let access: EngineAccess
+    private let plans: Plans
 
-    /// Whether these routes answer the request; its body is read as a stream then.
+    init(swarm: SwarmService<SwarmHost>, access: EngineAccess) {
+        (self.swarm, self.access, plans) = (swarm, access, Plans(swarm: swarm))
+    }
+
     static func concerns(_ request: APIRequest) -> Bool { request.path.starts(with: prefix) }
+
+    static func bodyMode(of request: APIRequest) -> APIBodyMode {
+        request.path.starts(with: prefix + ["plans"]) ? .collected : .streamed
+    }
 
     func answer(_ request: APIRequest, _ input: APIInput) async -> APIAnswer {
         do {
             try access.check(request.peer)
+            if request.path.starts(with: Self.prefix + ["plans"]) {
+                var rest = request
+                rest.path.removeFirst(Self.prefix.count + 1)
+                return .whole(try await plans.answer(rest))
+            }
             guard request.method == "POST", request.path == Self.prefix + ["volumes", "move"] else {
                 return .whole(try await respond(request, input))
             }
