@@ -164,7 +164,8 @@ struct NodeFilter: Sendable {
         if !node.takesTasks { distance += 1 << 50 }
         if !needs.plugins.isEmpty { distance += UInt64(missingPlugins(on: node).count) << 40 }
         for constraint in constraints where !constraint.holds(for: node) { distance += 1 << 40 }
-        if missingFeature(on: node) ?? networkProblem(on: node) != nil { distance += 1 << 40 }
+        // Less than a constraint, so that the node which the user has chosen is the one that is explained.
+        if missingFeature(on: node) ?? networkProblem(on: node) != nil { distance += 1 << 39 }
         if !fitsPlatform(node) { distance += 1 << 45 }
         for port in needs.ports where load.ports.contains(port) { distance += 1 << 30 }
         let figures = load.figures

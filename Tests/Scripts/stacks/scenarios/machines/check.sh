@@ -54,7 +54,6 @@ touch "$work/refuse"
 start_daemon 2
 eventually "a node says what it lacks" prints 'cannot run tasks on overlay networks: nft refuses .*no numbers here' sh -c "docker -H unix://$work/2/waggle.sock info 2>&1"
 eventually "its manager knows" prints 'waggle.overlay.problem' docker node inspect node2
-rm "$work/refuse"
 create plain --constraint node.hostname==node2 "${serve[@]}"
 create inner --network shop --replicas 2 "${serve[@]}"
 create stuck --network shop --constraint node.hostname==node2 "${serve[@]}"
@@ -62,4 +61,5 @@ state() { docker service ps --no-trunc --format '{{.Node}} {{.CurrentState}} {{.
 eventually "it runs a task without a network" prints '^node2 Running' state plain
 eventually "the others go elsewhere" prints '^node1 Running.* node1 Running' state inner
 eventually "a task that has to run there says why it waits" prints 'Pending.*no numbers here' state stuck
+rm "$work/refuse"
 eventually "and starts once the node has the feature" prints '^node2 Running' state stuck
