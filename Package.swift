@@ -258,8 +258,9 @@ let package = Package(
             dependencies: [
                 "Base", "DNSWire", "LinuxSystem", "LDNS", "HTTPAPI", "JSONWire", "Daemon", "Names",
                 "Simulation", "Journal", "JournalWire", "OpenSSL", "RaftNode", "Configuration",
-                "HTTPClient", "NodeStore", "ClusterPort", "DataPlane", "DockerWire", "Manager", "Raft",
-                "Sodium", "SwarmCore", "SwarmKitWire", arguments, nioCore, nioPosix,
+                "HTTPClient", "NodeStore", "ClusterPort", "DataPlane", "DockerWire", "Manager",
+                "Raft",
+                "Sodium", "SwarmCore", "SwarmKitWire", "Waiting", arguments, nioCore, nioPosix,
             ],
             path: "Sources/Run/waggle",
             resources: ["index.html", "page.css", "page.js"].map { .embedInCode("UI/\($0)") },
@@ -420,7 +421,8 @@ let package = Package(
         .testTarget(
             name: "LifecycleTests",
             dependencies: [
-                "Base", "ClusterWire", "Names", "Node", "Overlay", "Raft", "Simulation", "SwarmCore",
+                "Base", "ClusterWire", "Names", "Node", "Overlay", "Raft", "Simulation",
+                "SwarmCore",
                 deque,
             ],
             path: "Tests/LifecycleTests",
@@ -522,6 +524,7 @@ if extras.contains("fuzz") {
         fuzz("DockerFuzz", ["DockerWire", "JSONWire", "ModelSwarm", "SwarmCore"]),
         fuzz("GossipPacketFuzz", ["Gossip", "GossipWire"]),
         fuzz("GossipStreamFuzz", ["Gossip", "GossipWire"]),
+        fuzz("ImageArchiveFuzz", ["DockerWire"]),
         fuzz("JournalFuzz", ["JournalWire"]),
         fuzz("JSONFuzz", ["Configuration", "Daemon", "HTTPAPI", "JSONWire", "Names"]),
         fuzz("ManagerMessageFuzz", ["Raft", "RaftWire"]),

@@ -86,17 +86,8 @@ extension DockerCall {
         let fields = try request.object()
         var spec = try serviceSpec(fields)
         let old = try findService(name)
-        var warnings = review.warnings(spec, fields)
-        if spec.annotations.labels[ServiceLabel.schedule] != nil,
-            spec.task.forceUpdate > old.spec.task.forceUpdate
-        {
-            warnings = warnings.adding([
-                "--force starts no run of a scheduled job; use 'waggle jobs run \(old.name)'"
-            ])
-        }
-        if request.parameter("rollback") != "previous" {
-            warnings = warnings.adding(try BuildChoice(call: self).settle(&spec, after: old))
-        }
+        var warnings = review.warnings(spec, fields).adding(spec.forceWarnings(after: old))
+        warnings = warnings.adding(try BuildChoice(call: self).settle(&spec, after: old))
         let updated = DockerReply.json(["Warnings": warnings])
         switch request.parameter("rollback") ?? "" {
         case "", "none": break
@@ -161,6 +152,12 @@ extension DockerRequest {
 }
 
 extension ServiceSpec {
+    fileprivate func forceWarnings(after old: Service) -> [String] {
+        annotations.labels[ServiceLabel.schedule] != nil
+            && task.forceUpdate > old.spec.task.forceUpdate
+            ? ["--force starts no run of a scheduled job; use 'waggle jobs run \(old.name)'"] : []
+    }
+
     fileprivate mutating func setRegistryAuth(_ auth: String?) {
         guard var container = task.container else { return }
         container.registryAuth = auth

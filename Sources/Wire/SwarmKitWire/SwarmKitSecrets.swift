@@ -43,7 +43,9 @@ package struct SwarmKitSecrets {
     /// Two of them while dockerd replaces its key.
     private var keys: [[UInt8]] = []
 
-    /// `versions`: those of the wanted secrets and services, by their ids. `unlockKey`: as
+    /// `versions`: those of the wanted secrets and services, by their ids.
+    ///
+    /// `unlockKey`: as
     /// `docker swarm unlock-key` prints it; empty without autolock.
     package init(
         keyFile: [UInt8],

@@ -102,7 +102,7 @@ give_up() {
 # Whether a command prints a line that matches: prints PATTERN COMMAND...
 prints() {
     local text
-    text=$("${@:2}") || return
+    text=$("${@:2}") || { echo "$text" && return 1; }
     echo "$text"
     grep -qE "$1" <<< "$text"
 }

@@ -6,7 +6,9 @@ package struct ZoneChanges: Hashable, Sendable, CustomStringConvertible {
         let offset: Int64
     }
 
-    /// 2026-01-01. A fixed start keeps a spec the same at every deploy.
+    /// 2026-01-01.
+    ///
+    /// A fixed start keeps a spec the same at every deploy.
     private static let start: Int64 = 1_767_225_600
 
     /// In the order of time; the rule applies from the last one on.

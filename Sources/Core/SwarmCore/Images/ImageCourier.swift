@@ -155,7 +155,9 @@ package struct ImageCourier: ~Copyable, Engine {
         }
         holders = holders.filter { ids.contains($0.key) || $0.value.isAsked }
         retries = retries.filter { new.builds[$0.key.build] != nil && ids.contains($0.key.node) }
-        for id in ids where holders[id] == nil { holders[id] = Holder(answeredAt: now) }
+        for node in new.nodes where holders[node.id] == nil {
+            holders[node.id] = Holder(answeredAt: now)
+        }
     }
 
     /// Returns whether the moment has come; otherwise wakes then.

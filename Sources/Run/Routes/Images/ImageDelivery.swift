@@ -46,7 +46,9 @@ package final class ImageDelivery: Sendable {
         term.withLock { $0 = nil }
     }
 
-    /// `input`: nil for the timer. `ended`: the output whose result it is.
+    /// `input`: nil for the timer.
+    ///
+    /// `ended`: the output whose result it is.
     private func handle(
         _ input: ImageCourier.Input?,
         in number: Int,

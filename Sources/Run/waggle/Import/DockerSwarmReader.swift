@@ -8,7 +8,9 @@ import SwarmCore
 struct DockerSwarmReader {
     let api: LocalAPI
 
-    /// `withCredentials`: also secrets and keys. `root`: the new swarm's authority; nil for a new one.
+    /// `withCredentials`: also secrets and keys.
+    ///
+    /// `root`: the new swarm's authority; nil for a new one.
     func read(withCredentials: Bool, root: JSONValue? = nil) async throws -> SavedSwarm {
         let (swarm, info) = (try await get("swarm"), try await get("info"))
         var lists: [SwarmSpecs.Kind: JSONValue] = [:]

@@ -74,7 +74,8 @@ struct BuildChoice {
 
     /// Records the build in the spec, and returns what to tell the user.
     func settle(_ spec: inout ServiceSpec, after old: Service?) throws(DockerFault) -> [String] {
-        guard var container = spec.task.container else { return [] }
+        guard var container = spec.task.container, call.request.parameter("rollback") != "previous"
+        else { return [] }
         defer { spec.task.runtime = .container(container) }
         let policy = spec.annotations.labels[ServiceLabel.image]
         guard [nil, "local", "pull"].contains(policy) else {

@@ -22,13 +22,21 @@ build() {
     DOCKER_BUILDKIT=$(($1 < 3)) check "node$1 builds $3" on "$1" build -q -t "$2" "$work/app"
 }
 # ship NODE NAME [FLAG...]
-ship() { IMAGE=$2 on "$1" stack deploy --detach=true -c stack.yml "${@:3}" shop 2>&1; }
+ship() {
+    local text
+    # The end of the last update may come between docker's read and its write.
+    for _ in 1 2; do
+        text=$(IMAGE=$2 on "$1" stack deploy --detach=true -c stack.yml "${@:3}" shop 2>&1) && echo "$text" && return
+        [[ $text == *"out of sequence"* ]] || break
+    done
+    echo "$text" && return 1
+}
 # answer TEXT [NODE...]
 answer() { local n; for n in ${2:-1 2 3}; do prints "^$1\$" get "192.0.2.$n:8080/v" || return; done; }
 tasks() { docker service ps -q -f desired-state=running shop_web | sort; }
 copies() { on "$1" image ls --format '{{.Repository}}:{{.Tag}}' | grep '^waggle.invalid/' || true; }
 has_copies() { [ "$(copies "$1" | wc -l)" -eq "$2" ]; }
-received() { at "$1" awk '/eth0/ { print $2 }' /proc/net/dev; }
+received() { at "$1" cat /proc/net/dev | awk '/eth0/ { print $2 }'; }
 
 for builder in 1 2 3; do
     build "$builder" myapp "first$builder"

@@ -1,0 +1,224 @@
+import Base
+import DockerWire
+import JSONWire
+import ModelSwarm
+import SwarmCore
+import Testing
+
+func testBuild(_ digit: Character, architecture: String = "amd64") throws -> ImageBuild {
+    try #require(ImageBuild("sha256:\(String(repeating: digit, count: 64)) \(architecture) 0"))
+}
+
+extension ModelSwarm {
+    /// A swarm whose nodes have this version.
+    static func current(_ names: [String] = ["a", "b", "c"]) throws -> ModelSwarm {
+        var swarm = try testSwarm(nodes: names)
+        for name in names { try swarm.describe(name) { $0.level = .current } }
+        return swarm
+    }
+
+    func id(_ name: String) throws -> NodeID { try #require(state.nodes(named: name).first).id }
+
+    mutating func describe(_ name: String, _ edit: (inout NodeDescription) -> Void) throws {
+        var description = try #require(state.node(id(name))?.description)
+        description.engine = description.engine ?? .init()
+        description.engine?.plugins = []
+        var plugin = NodeDescription.Plugin()
+        (plugin.kind, plugin.name) = ("Network", "overlay")
+        description.engine?.plugins = [plugin]
+        edit(&description)
+        _ = try propose([.describeNode(id(name), description)])
+    }
+
+    /// Creates or updates a service as `docker stack deploy` does; returns the warnings or the error.
+    @discardableResult
+    mutating func deploy(_ body: JSONValue, query: String = "") throws -> String {
+        let old = state.service(named: body["Name"]?.stringValue ?? "")
+        let target = old.map { "/services/\($0.id)/update?version=\($0.meta.version.raw)\(query)" }
+        let reply = try send("POST", target ?? "/services/create", body).json
+        return "\(reply?["message"] ?? reply?["Warnings"] ?? .null)"
+    }
+
+    func live(_ service: String) -> [SwarmTask] {
+        state.service(named: service).map {
+            state.tasks(of: $0.id).filter { $0.desired < .shutdown }
+        } ?? []
+    }
+}
+
+@Suite("Local builds")
+struct BuildTests {
+    private let web = serviceBody("web", image: "myapp:latest")
+
+    private func builds(_ swarm: borrowing ModelSwarm) -> Set<ImageBuild?> {
+        Set(swarm.live("web").map { $0.template.value.spec.container?.build })
+    }
+
+    /// Changes the spec that the API shows, as `docker service update` and `scale` do.
+    private func edit(
+        _ swarm: inout ModelSwarm,
+        isUpdate: Bool = true,
+        _ change: (inout JSONValue) -> Void
+    ) throws {
+        var spec = try #require(swarm.send("GET", "/services/web").json?["Spec"])
+        change(&spec)
+        try swarm.deploy(spec, query: isUpdate ? "&registryAuthFrom=spec" : "")
+        try swarm.run(seconds: 30)
+    }
+
+    private func deployed(_ body: JSONValue? = nil) throws -> ModelSwarm {
+        var swarm = try ModelSwarm.current()
+        swarm.node.image = .local(try testBuild("1"))
+        #expect(
+            try swarm.deploy(body ?? web).contains("using the local build 111111111111 of myapp")
+        )
+        try swarm.run(seconds: 5)
+        return swarm
+    }
+
+    @Test("a new build is an update, an equal one is none, and a rollback restores the earlier one")
+    func deploys() throws {
+        var swarm = try deployed()
+        let first = swarm.live("web").map(\.id)
+        try swarm.deploy(web)
+        try swarm.run(seconds: 30)
+        #expect(swarm.live("web").map(\.id) == first)
+        swarm.node.image = .local(try testBuild("2"))
+        try swarm.deploy(web)
+        try swarm.run(seconds: 30)
+        #expect(builds(swarm) == [try testBuild("2")])
+        try swarm.deploy(web, query: "&rollback=previous")
+        try swarm.run(seconds: 30)
+        #expect(builds(swarm) == [try testBuild("1")])
+    }
+
+    @Test(
+        "scaling and labels keep the build; a deploy with other replicas and --image take the new one"
+    )
+    func edits() throws {
+        var swarm = try deployed()
+        swarm.node.image = .local(try testBuild("2"))
+        try edit(&swarm, isUpdate: false) { _ in }
+        try edit(&swarm, isUpdate: false) { $0["Mode"]?["Replicated"]?["Replicas"] = 3 }
+        try edit(&swarm) { $0["Mode"]?["Replicated"]?["Replicas"] = 4 }
+        try edit(&swarm) { $0["Labels"] = ["team": "shop"] }
+        #expect(builds(swarm) == [try testBuild("1")] && swarm.live("web").count == 4)
+        try edit(&swarm) { _ in }
+        #expect(builds(swarm) == [try testBuild("2")])
+        swarm.node.image = .local(try testBuild("3"))
+        try swarm.deploy(web)
+        try swarm.run(seconds: 30)
+        #expect(builds(swarm) == [try testBuild("3")])
+    }
+
+    @Test("a service from before the upgrade switches at its next deploy, not when it is scaled")
+    func existing() throws {
+        var swarm = try ModelSwarm.current()
+        try swarm.deploy(web)
+        swarm.node.image = .local(try testBuild("1"))
+        try edit(&swarm, isUpdate: false) { $0["Mode"]?["Replicated"]?["Replicas"] = 3 }
+        try edit(&swarm, isUpdate: false) { $0["Mode"]?["Replicated"]?["Replicas"] = 2 }
+        #expect(builds(swarm) == [nil])
+        try swarm.deploy(web)
+        try swarm.run(seconds: 30)
+        #expect(builds(swarm) == [try testBuild("1")])
+    }
+
+    @Test("a manager without the image keeps the build, also for a new service of that name")
+    func lacking() throws {
+        var swarm = try deployed()
+        swarm.node.image = nil
+        #expect(try swarm.deploy(web).contains("keeping its local build 111111111111"))
+        #expect(
+            try swarm.deploy(serviceBody("job", image: "docker.io/library/myapp")).contains(
+                "keeping"
+            )
+        )
+        #expect(try swarm.deploy(serviceBody("other", image: "myapp:2")) == "null")
+        swarm.node.image = .pulled
+        #expect(try swarm.deploy(web) == "null")
+        #expect(swarm.state.service(named: "web")?.spec.task.container?.build == nil)
+    }
+
+    @Test("the label decides against a digest and against the manager's image")
+    func labels() throws {
+        var swarm = try ModelSwarm.current()
+        func body(_ policy: String?) -> JSONValue {
+            let labels = policy.map { [JSONMember("Labels", ["waggle.image": .string($0)])] } ?? []
+            return serviceBody(
+                "web",
+                image: "myapp:1@sha256:" + String(repeating: "9", count: 64),
+                others: labels
+            )
+        }
+        #expect(try swarm.deploy(body("local")).contains("this manager has no image myapp:1"))
+        #expect(try swarm.deploy(body("push")).contains("neither local nor pull"))
+        swarm.node.image = .other
+        #expect(try swarm.deploy(body(nil)).contains("another image than the registry's"))
+        swarm.node.image = .local(try testBuild("1"))
+        try swarm.deploy(body("local"))
+        #expect(swarm.state.service(named: "web")?.spec.task.container?.image == "myapp:1")
+        #expect(try swarm.deploy(body("pull")) == "null")
+        #expect(swarm.state.service(named: "web")?.spec.task.container?.build == nil)
+    }
+
+    @Test("an older node gets no task, and one of another architecture only with its own image")
+    func placement() throws {
+        var swarm = try ModelSwarm.current()
+        try swarm.describe("b") { $0.level = .labels }
+        try swarm.describe("c") { $0.platform?.architecture = "aarch64" }
+        swarm.node.image = .local(try testBuild("1"))
+        try swarm.deploy(serviceBody("web", image: "myapp:latest", mode: ["Global": [:]]))
+        try swarm.run(seconds: 5)
+        #expect(
+            swarm.live("web").filter { $0.observed == .running }.map(\.node) == [try swarm.id("a")]
+        )
+        #expect(
+            swarm.live("web").contains {
+                $0.problem.hasSuffix("it has no image myapp:latest of its own")
+            }
+        )
+        try swarm.describe("c") { $0.ownImages = ["myapp:latest"] }
+        try swarm.run(seconds: 5)
+        #expect(swarm.live("web").count { $0.observed == .running } == 2)
+    }
+
+    @Test("while a manager is older, images are pulled as before")
+    func olderManager() throws {
+        var swarm = try ModelSwarm.current()
+        try swarm.describe("b") { $0.level = .labels }
+        let node = try #require(swarm.state.node(swarm.id("b")))
+        var spec = node.spec
+        spec.desiredRole = .manager
+        _ = try swarm.propose([.updateNode(node.id, node.meta.version, spec)])
+        swarm.node.image = .local(try testBuild("1"))
+        #expect(try swarm.deploy(web).contains("upgrade Waggle on b first"))
+        #expect(swarm.state.service(named: "web")?.spec.task.container?.build == nil)
+    }
+
+    @Test("a task gives up its host port only once its node has the new build")
+    func room() throws {
+        let ports: JSONValue = [
+            "Ports": [["TargetPort": 80, "PublishedPort": 80, "PublishMode": "host"]]
+        ]
+        let body = serviceBody(
+            "web",
+            image: "myapp",
+            mode: ["Global": [:]],
+            others: [JSONMember("EndpointSpec", ports)]
+        )
+        var swarm = try deployed(body)
+        let new = try testBuild("2")
+        swarm.node.image = .local(new)
+        try swarm.deploy(body)
+        for name in ["a", "b", "c"] {
+            try swarm.describe(name) { $0[note: new] = "the disk is full" }
+        }
+        try swarm.run(seconds: 60)
+        #expect(swarm.live("web").count { $0.observed == .running } == 3)
+        #expect(try "\(swarm.send("GET", "/tasks").json ?? .null)".contains(": the disk is full"))
+        for name in ["a", "b", "c"] { try swarm.describe(name) { $0[note: new] = "present" } }
+        try swarm.run(seconds: 60)
+        #expect(builds(swarm) == [new])
+    }
+}

@@ -1,0 +1,149 @@
+import Base
+import DockerWire
+import JSONWire
+import ModelSwarm
+import SwarmCore
+import Testing
+
+/// The courier with nodes that answer at once, in virtual time.
+private struct World: ~Copyable {
+    var swarm: ModelSwarm
+    var courier = ImageCourier()
+    var now = Moment.zero
+    var stocks: [NodeID: Set<String>] = [:]
+    var obstacles: [NodeID: [String]] = [:]
+    var surveyCount = 0
+    var copies: [ImageCourier.Copy] = []
+    /// Why a copy fails; nil lets it succeed.
+    var failure: (ImageCourier.Copy) -> String? = { _ in nil }
+
+    init() throws { swarm = try ModelSwarm.current() }
+
+    /// Deploys a build that the node `a` has; the tasks stay assigned.
+    mutating func deploy(_ digit: Character, on node: String?) throws {
+        let build = try testBuild(digit)
+        stocks[try swarm.id("a"), default: []].insert(build.digest)
+        swarm.node.image = .local(build)
+        let placement: JSONValue = [
+            "Constraints": .strings(node.map { ["node.hostname==\($0)"] } ?? [])
+        ]
+        try swarm.deploy(
+            serviceBody(
+                "web",
+                mode: ["Global": [:]],
+                template: [JSONMember("Placement", placement)]
+            )
+        )
+    }
+
+    mutating func run(seconds: UInt64) {
+        let end = now.advanced(milliseconds: seconds * 1_000)
+        courier.handle(.state(swarm.state), at: now)
+        while true {
+            while let output = courier.next() { perform(output) }
+            guard let due = courier.nextWake?.moment, due <= end else { break }
+            now = due
+            courier.wake(at: now)
+        }
+        now = end
+    }
+
+    private mutating func perform(_ output: ImageCourier.Output) {
+        switch output {
+        case .survey(let node, let survey):
+            surveyCount += 1
+            stocks[node] = stocks[node, default: []].intersection(survey.builds.map(\.digest))
+            obstacles[node] = Array(survey.obstacles.values)
+            courier.handle(
+                .surveyed(node, .init(digests: stocks[node] ?? [], hasLeftovers: false)),
+                at: now
+            )
+        case .copy(let copy):
+            copies.append(copy)
+            let cause =
+                stocks[copy.source]?.contains(copy.build.digest) == true ? failure(copy) : "gone"
+            if cause == nil { stocks[copy.target, default: []].insert(copy.build.digest) }
+            courier.handle(.copied(copy, failure: cause), at: now)
+        case .cancel: break
+        }
+    }
+
+    func holders(_ digit: Character) throws -> Int {
+        let digest = try testBuild(digit).digest
+        return stocks.values.count { $0.contains(digest) }
+    }
+}
+
+@Suite("Copies of local builds")
+struct CourierTests {
+    @Test("a swarm without builds asks each node once, and then rests")
+    func idle() throws {
+        var world = try World()
+        world.run(seconds: 3_600)
+        #expect(world.surveyCount == 3 && world.courier.nextWake == nil)
+    }
+
+    @Test("each node with a task gets one copy at once")
+    func copies() throws {
+        var world = try World()
+        try world.deploy("1", on: nil)
+        world.run(seconds: 0)
+        #expect(try world.holders("1") == 3)
+        world.run(seconds: 600)
+        #expect(world.copies.count == 2)
+    }
+
+    @Test("a build that runs only on its builder gets one spare, and another after a prune")
+    func spare() throws {
+        var world = try World()
+        try world.deploy("1", on: "a")
+        world.run(seconds: 3)
+        #expect(try world.holders("1") == 2)
+        world.stocks[try world.swarm.id("a")] = []
+        world.run(seconds: 120)
+        #expect(try world.holders("1") == 2 && world.copies.count == 2)
+    }
+
+    @Test("a failed copy is shown and repeated with growing pauses, until it succeeds")
+    func retries() throws {
+        var world = try World()
+        let target = try world.swarm.id("b")
+        world.failure = { $0.target == target ? "no space left" : nil }
+        try world.deploy("1", on: "b")
+        world.run(seconds: 300)
+        #expect(world.obstacles[target]?.first?.hasSuffix("is tried again: no space left") == true)
+        #expect((5...12).contains(world.copies.count { $0.target == target }))
+        #expect(try world.holders("1") == 2, "another node keeps the spare meanwhile")
+        world.failure = { _ in nil }
+        world.run(seconds: 61)
+        #expect(try world.holders("1") == 3 && world.obstacles[target] == [])
+    }
+
+    @Test("a build that no node has is reported, and found when a node has it again")
+    func lost() throws {
+        var world = try World()
+        try world.deploy("1", on: "b")
+        let stocks = world.stocks
+        world.stocks = [:]
+        world.run(seconds: 30)
+        #expect(
+            try world.obstacles[world.swarm.id("b")]?.first?.hasPrefix("no reachable node has")
+                == true
+        )
+        world.stocks = stocks
+        world.run(seconds: 11)
+        #expect(try world.holders("1") == 2)
+    }
+
+    @Test("the builds of the current and the previous spec stay, and older ones go")
+    func cleanUp() throws {
+        var world = try World()
+        for digit in "123" {
+            try world.deploy(digit, on: nil)
+            world.run(seconds: 5)
+            try world.swarm.run(seconds: 60)
+            world.run(seconds: 5)
+        }
+        #expect(try world.holders("1") == 0 && world.holders("2") >= 2 && world.holders("3") >= 2)
+    }
+}
