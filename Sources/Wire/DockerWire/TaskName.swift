@@ -76,6 +76,12 @@ extension SwarmTask {
     /// As `docker service ps` prints it.
     package var shortName: String { "\(template.value.serviceAnnotations.name).\(place)" }
 
+    /// The same with the hostname of its node, if it has one, in place of that node's id.
+    func name(on hostname: String?) -> String {
+        guard dockerSlot == 0, let hostname, hostname != "" else { return shortName }
+        return "\(template.value.serviceAnnotations.name).\(hostname)"
+    }
+
     /// The answer to a client that inspects a container by the id of this task.
     ///
     /// `docker exec` and `docker logs` stop if that fails. But `docker inspect TASK` asks the same

@@ -21,10 +21,11 @@ struct TaskForecast {
             }
         }
         func name(_ task: SwarmTask) -> JSONValue {
-            guard task.slot == 0, let node = task.node.flatMap({ before.node($0) }) else {
-                return .string(task.shortName)
+            // The first task of a job has no number, and its node is only a guess.
+            if task.slot > 0, task.dockerSlot == 0 {
+                return .string(task.template.value.serviceAnnotations.name)
             }
-            return .string("\(task.template.value.serviceAnnotations.name).\(node.hostname)")
+            return .string(task.name(on: task.node.flatMap { before.node($0)?.hostname }))
         }
         let old = tasks(in: before).filter {
             $0.isLive && $0.desired < .shutdown && $0.observed >= .assigned

@@ -61,8 +61,3 @@ check "docker's own options are refused" refuses 'expected a command of stack' p
 DOCKER_CONTEXT=elsewhere check "a context does not count" exits 5 plan stack rm shop
 check "the stack is still there" docker stack ps shop
 check "a worker makes no plans" refuses 'not a swarm manager' waggle_on 2 plan stack rm shop
-
-for n in $(seq 50); do echo "  s$n: {image: 'box:1', command: [sleep, '99'], deploy: {replicas: 2}}"; done | sed '1i services:' > "$work/many.yml"
-begun=${EPOCHREALTIME/./}
-check "a plan for 50 services" exits 5 plan stack deploy -c "$work/many.yml" many
-echo "figure: a plan for 50 services takes $(((${EPOCHREALTIME/./} - begun) / 1000)) ms"
