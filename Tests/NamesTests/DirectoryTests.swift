@@ -38,6 +38,10 @@ private struct Swarm: ~Copyable {
         var endpoint = Endpoint(id: "e\(host)", network: try DomainName("a"), name: name)
         (endpoint.ipv4, endpoint.tie) = (IPv4Address(10, 0, 0, host), .sandbox("box"))
         endpoint.isStarting = isStarting
+        if id.contains("_db") {
+            endpoint.aliases = [try DomainName("db")]
+            endpoint.ports = [ServicePort(transport: .tcp, name: "80", port: 80)]
+        }
         endpoint.service = ServiceMembership(
             name: try DomainName(String(id.dropLast())),
             id: id,
@@ -59,6 +63,17 @@ private struct Swarm: ~Copyable {
         case .noData: return []
         default: return nil
         }
+    }
+
+    /// The number of SRV records of `_80._tcp.db` for a task of a stack.
+    func offers(in stack: String) throws -> Int {
+        let view = registry.view(of: try Self.sandbox(service: "", stack: stack), asking: [])
+        var key = NameKey(seed: 3)
+        key.load(try DomainName("_80._tcp.db"))
+        guard case .answer(let handle) = view.verdict(key, type: .srv, in: registry.tables) else {
+            return 0
+        }
+        return handle.set.count
     }
 
     func backends() throws -> [String] {
@@ -108,6 +123,19 @@ struct DirectoryTests {
         #expect(try swarm.ask("tasks.web", as: "other1") == [11])
         #expect(try swarm.ask("tasks.web", as: "web1") == [10, 11])
         #expect(try swarm.ask("tasks.web.a", as: "web1") == [10, 11])
+    }
+
+    @Test("the SRV records of an alias are those of the asker's own stack, and of healthy tasks")
+    func ports() throws {
+        var swarm = try Swarm()
+        try swarm.add("app_db1", at: 10, vip: 2)
+        try swarm.add("web_db1", at: 11, vip: 3)
+        try swarm.add("web_db1", at: 12, vip: 3)
+        try swarm.add("web_db1", at: 13, vip: 3, isStarting: true)
+        try swarm.declare("app_db1", vip: 2, stack: "app")
+        try swarm.declare("web_db1", vip: 3, stack: "web")
+        #expect(try ["app", "web", "other"].map { try swarm.offers(in: $0) } == [1, 2, 3])
+        #expect(swarm.registry.audit(try DomainName("a")).differences == 0)
     }
 
     @Test("the alias of the asker's own stack wins, also on a later network")

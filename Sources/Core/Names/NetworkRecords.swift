@@ -184,7 +184,8 @@ package struct NetworkRecords {
         for endpoint in endpoints { gather(endpoint, for: owner, settlement, &gathered) }
         var records = finished(gathered)
         if owner.service != nil { records.variants = peers(owner, endpoints, settlement) }
-        records.variants += stacks(owner, declared, endpoints, settlement)
+        let offering = owner.offer.map { directory.services(with: $0.service) } ?? declared
+        records.variants += stacks(owner, offering, endpoints, settlement)
         return records
     }
 
@@ -212,7 +213,7 @@ package struct NetworkRecords {
         _ endpoints: some Collection<Endpoint>,
         _ settlement: ServiceSettlement
     ) -> [NameRecords.Variant] {
-        let name = owner.service ?? owner.name
+        let name = owner.offer?.service ?? owner.service ?? owner.name
         let aliased = declared.filter { $0.stack != "" && $0.aliases.contains(name) }
         return Set(aliased.map(\.stack)).sorted().map { stack in
             var gathered = Gathered()

@@ -206,7 +206,9 @@ package struct TaskPlan: Sendable {
 
     /// The task's names on each of its networks: its hostname, `web.1`, `web.1.TASK`, and its
     /// service's unless it `isStarting`.
-    package func endpoints(isStarting: Bool = false) -> [EndpointRequest] {
+    ///
+    /// `exposed`: the ports of its image, such as `80/tcp`.
+    package func endpoints(isStarting: Bool = false, exposed: [String] = []) -> [EndpointRequest] {
         attachments.compactMap { network, addresses in
             guard let domain = network.domain, !(isStarting && network.spec.isIngress) else {
                 return nil
@@ -232,6 +234,7 @@ package struct TaskPlan: Sendable {
                 let service = task.template.value.serviceAnnotations.name
                 if task.slot > 0 { aliases.insert("\(service).\(task.slot)", at: 0) }
                 addService(to: &endpoint, on: network.id)
+                if !isStarting, !network.spec.isIngress { endpoint.ports = ports(exposed: exposed) }
             }
             for alias in aliases
             where NameRule.isName(alias) && alias != name && !endpoint.taskAliases.contains(alias) {
@@ -239,6 +242,30 @@ package struct TaskPlan: Sendable {
             }
             return endpoint
         }
+    }
+
+    /// The ports for SRV records, each once; those with names come first.
+    private func ports(exposed: [String]) -> [ServicePort] {
+        let template = task.template.value
+        // Unordered: only a plan's ports are; these are an array.
+        let targets = template.endpoint.ports.prefix(NamedPort.countMax).compactMap {
+            NamedPort(targetOf: $0)
+        }
+        var all: [ServicePort] = []
+        for port in template.serviceAnnotations.namedPorts + targets
+            + exposed.compactMap({ NamedPort(name: "", $0) })
+        {
+            let own = ServicePort(
+                transport: ServicePort.Transport(rawValue: "\(port.transport)") ?? .tcp,
+                name: port.name == "" ? "\(port.number)" : port.name,
+                port: port.number
+            )
+            let isKnown = all.contains {
+                $0 == own || port.name == "" && ($0.transport, $0.port) == (own.transport, own.port)
+            }
+            if !isKnown, all.count < NamedPort.countMax { all.append(own) }
+        }
+        return all
     }
 
     private func addService(to endpoint: inout EndpointRequest, on network: SwarmCore.NetworkID) {

@@ -109,6 +109,7 @@ package final class Agent: Sendable {
     private func followEngine(connected: () -> Void) async throws {
         var connecting = try await EngineClient.connect(http, node)
         connecting.starts = starts
+        connecting.exposedPorts = hooks.machine.exposedPorts
         let engine = connecting
         var events = try await EngineEvents(engine, node.id)
         try await hooks.connected(engine)
@@ -127,6 +128,7 @@ package final class Agent: Sendable {
             if case .seen(let container, nil) = input {
                 steps.forget(container.id)
                 starts.forget(container.id)
+                engine.exposedPorts.forget(container.id)
             }
             post(input)
         }

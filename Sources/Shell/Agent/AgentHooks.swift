@@ -28,6 +28,8 @@ package struct AgentHooks: Sendable {
         package var processes: @Sendable () -> Set<Int32>? = { nil }
         /// Gets the engine's list of the containers that are not this node's tasks, with each survey.
         package var review: @Sendable ([JSONValue], EngineClient) async -> Void = { _, _ in }
+        /// The agent fills it before it lets a task be announced.
+        package var exposedPorts = ExposedPorts()
         /// The engine's name for a spec's local build; throws `NotReady` until the node has it.
         package var findBuild: @Sendable (ContainerSpec, EngineClient) async throws -> String = {
             spec,

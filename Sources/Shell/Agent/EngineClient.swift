@@ -39,6 +39,7 @@ package struct EngineClient: Sendable {
     /// What else decides how a container is created.
     package internal(set) var settings = EngineSettings()
     var starts = ProgramStarts()
+    var exposedPorts = ExposedPorts()
     let networkTurns = NetworkTurns()
 
     package func get(_ path: String) async throws(EngineFault) -> JSONValue {

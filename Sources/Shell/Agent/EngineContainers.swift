@@ -22,6 +22,7 @@ extension EngineClient {
         case "created", "initialized": return ContainerSight(id: id, state: .created)
         case "running", "paused", "restarting", "stopping":
             let pid = state["Pid"]?.intValue.flatMap { Int32(exactly: $0) } ?? 0
+            exposedPorts.note(container, id: id)
             let shown = Self.health(state["Health"]?["Status"]?.stringValue)
             let health = starts.health(of: container, shown: shown)
             return ContainerSight(id: id, state: .running(pid: pid, health))

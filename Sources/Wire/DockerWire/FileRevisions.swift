@@ -102,8 +102,9 @@ extension ClusterState {
                 file(kind, id: $0)
             }
         }
-        if var container = spec.container, container.labels[ServiceLabel.taskDevices] != nil {
-            container.labels[ServiceLabel.taskDevices] = nil
+        for label in [ServiceLabel.taskDevices, ServiceLabel.taskPorts] {
+            guard var container = spec.container, container.labels[label] != nil else { continue }
+            container.labels[label] = nil
             spec.runtime = .container(container)
         }
         return spec

@@ -21,6 +21,7 @@ extension SpecReview {
         guard var container = spec.task.container else { return }
         container.labels.removeQuotes()
         container.labels[ServiceLabel.taskDevices] = spec.annotations.labels[ServiceLabel.devices]
+        container.labels[ServiceLabel.taskPorts] = try namedPorts(of: spec.annotations)
         spec.task.runtime = .container(container)
         guard let list = container.deviceList else { return }
         if DeviceMapping.all(in: list) == nil {
@@ -31,6 +32,26 @@ extension SpecReview {
             )
         }
         try checkVersions(of: possibleLeaders, for: ServiceLabel.devices)
+    }
+
+    /// The value of the hidden label; nil without named ports.
+    private func namedPorts(of annotations: Annotations) throws(DockerFault) -> String? {
+        let entries = annotations.labels.entries.filter {
+            $0.key.hasPrefix(ServiceLabel.portPrefix)
+        }
+        for (count, entry) in entries.enumerated() {
+            let name = entry.key.dropFirst(ServiceLabel.portPrefix.count)
+            if count < NamedPort.countMax, name != "", NamedPort(name: name, entry.value) != nil {
+                continue
+            }
+            throw DockerFault(
+                400,
+                "invalid label \(entry.key.prefix(80)): expected up to \(NamedPort.countMax) ports, each with a name of "
+                    + "letters, digits and hyphens; for example waggle.port.metrics=9100 or waggle.port.dns=53/udp"
+            )
+        }
+        return entries.isEmpty
+            ? nil : entries.map { "\($0.key)=\($0.value)" }.joined(separator: " ")
     }
 
     static func invalid(_ label: String, _ why: String, example: String) -> DockerFault {
@@ -178,18 +199,18 @@ extension SpecReview {
         let own = spec.annotations.labels
         let hidden = [
             ServiceLabel.zoneRule, ServiceLabel.zoneChanges, ServiceLabel.taskDevices,
-            ServiceLabel.build,
+            ServiceLabel.build, ServiceLabel.taskPorts,
         ]
         let misplaced = (spec.task.container?.labels ?? Labels()).unknown(
             besides: Self.containerLabels + hidden
         )
         let isAlone = own[ServiceLabel.zone] != nil && own[ServiceLabel.schedule] == nil
         return own.unknown(besides: Self.serviceLabels + hidden).filter {
-            !$0.hasPrefix(ServiceLabel.publishPrefix)
+            !$0.hasPrefix(ServiceLabel.publishPrefix) && !$0.hasPrefix(ServiceLabel.portPrefix)
         }
         .map { Self.warning(for: $0, among: Self.serviceLabels) }
             + misplaced.map { key in
-                Self.serviceLabels.contains(key)
+                Self.serviceLabels.contains(key) || key.hasPrefix(ServiceLabel.portPrefix)
                     ? "the label \(key) has no effect on a container; put it under deploy: labels"
                     : Self.warning(for: key, among: Self.serviceLabels)
             }

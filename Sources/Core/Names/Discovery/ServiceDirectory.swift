@@ -68,7 +68,9 @@ extension Registry {
             for service in changed {
                 touch(service.names, of: network, &effect)
                 // Its tasks may have aliases that the service has no more.
-                let names = sources(of: service.name, in: network).flatMap(\.aliases)
+                let tasks = sources(of: service.name, in: network)
+                for task in tasks where !task.ports.isEmpty { touch(task, &effect) }
+                let names = tasks.flatMap(\.aliases)
                 touch(names + names.compactMap(SpecialNames.tasks), of: network, &effect)
             }
         }

@@ -5,6 +5,10 @@ package enum ServiceLabel {
     package static let after = "waggle.after"
     /// The published port follows.
     package static let publishPrefix = "waggle.publish."
+    /// The port's name follows.
+    package static let portPrefix = "waggle.port."
+    /// A hidden copy of those labels among the container's, so that a change replaces the tasks.
+    package static let taskPorts = "waggle.service.ports"
     package static let devices = "waggle.devices"
 
     package static let volumes = "waggle.volumes"

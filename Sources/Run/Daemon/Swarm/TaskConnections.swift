@@ -37,6 +37,7 @@ final class TaskConnections: Sendable {
     let readiness = Watched(Readiness())
     /// The containers that wait for the services of their networks.
     private let starting = Mutex<[TaskID: AsyncStream<Never>.Continuation]>([:])
+    private let exposedPorts = ExposedPorts()
     private let node: RunningNode
     private let around: SwarmHost.Surroundings
 
@@ -84,6 +85,7 @@ final class TaskConnections: Sendable {
         )
         hooks.engineNetworks = { [self] task in assignment.engineNetworks(of: task) }
         hooks.machine.devices = { [around] in around.devices.offered }
+        hooks.machine.exposedPorts = exposedPorts
         hooks.machine.processes = { Processes.all }
         hooks.machine.review = { [self] containers, engine in
             let known = standalone.byContainer
@@ -248,7 +250,8 @@ final class TaskConnections: Sendable {
     /// Gives a task its names; a healthy one also takes over the host ports of the one it replaces.
     private func announce(_ task: SwarmTask, isStarting: Bool) async throws {
         guard let plan = plan(task) else { return }
-        let endpoints = plan.endpoints(isStarting: isStarting)
+        let exposed = exposedPorts.of(container: task.status.container?.id ?? "")
+        let endpoints = plan.endpoints(isStarting: isStarting, exposed: exposed)
         if !endpoints.isEmpty || task.isAttachment {
             try await names.announce(endpoints, of: task.id, isStarting: isStarting)
         }
