@@ -86,6 +86,12 @@ struct SpecialNamesTests {
         }
     }
 
+    @Test("public names that begin with `tasks` are forwarded, and so is any in the profile docker")
+    func tasks() throws {
+        #expect(try Self.isForwarded("tasks.example.com", .a) && Self.isForwarded("tasks.org", .a))
+        #expect(try Self.outcome("tasks.nope", profile: .docker) != .nxDomain)
+    }
+
     @Test(
         "reserved names are not forwarded",
         arguments: [
@@ -94,6 +100,7 @@ struct SpecialNamesTests {
             ("_dns.resolver.arpa", .noData), ("77.1.0.10.in-addr.arpa", .nxDomain),
             ("1.0.10.in-addr.arpa", .noData), ("nope.svc.prod", .nxDomain),
             ("tasks.nope.svc.prod", .nxDomain), ("_x._tcp.web", .nxDomain),
+            ("tasks.nope", .nxDomain),
         ]
     )
     func cached(name: String, outcome: Outcome) throws {

@@ -14,6 +14,13 @@ enum SpecialNames {
         try? DomainName(tasks, under: service)
     }
 
+    /// Whether a name such as `tasks.org` is more likely a public domain than a service's tasks.
+    static func isPublic(_ key: borrowing NameKey) -> Bool {
+        publicDomains.contains(key.name(labels: key.labelCount - 1..<key.labelCount))
+    }
+
+    private static let publicDomains = ["com", "io", "net", "org"].map(wellKnown)
+
     enum Answer: Hashable, Sendable {
         case loopbackPointer
         case noData

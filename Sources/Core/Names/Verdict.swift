@@ -78,6 +78,8 @@ package enum Refusal: Hashable, Sendable {
     case transfer
     /// An obsolete type.
     case obsoleteType
+    /// The server is only authoritative, and the name is outside of its zone.
+    case otherZone
 }
 
 /// Records the steps of a search.
@@ -151,6 +153,10 @@ extension View {
         _ tables: NameTables,
         _ trace: inout Trace
     ) -> Verdict {
+        if isAuthority {
+            guard let zone = zone(of: key, tables) else { return .refuse(.otherZone) }
+            return inZones(key, type, tables, &trace) ?? .nxDomain(Absence(authority: zone))
+        }
         if key.labelCount == 0 { return outside(key, type, &trace) }
         if !isDocker, SpecialNames.isLocalhost(key) {
             trace.note(.special("localhost is always this host (RFC 6761)"))
@@ -272,7 +278,10 @@ extension View {
                 return .noData(authority(of: table, key, tables))
             }
             // Docker forwards the types that it does not answer, and names without any address.
-            if !answered || found.setCount == 0 { return outside(key, type, &trace) }
+            let isPort =
+                table != .zone && source.set(of: .srv, in: found) != nil
+                && !source.hasAddress(found)
+            if !answered || isPort || found.setCount == 0 { return outside(key, type, &trace) }
         }
         let set = type == .any ? source.anySet(in: found) : source.set(of: type, in: found)
         if let set {
@@ -308,6 +317,10 @@ extension View {
         }
         // A domain with configured upstreams is asked there, even if it is a special name.
         if let route = route(key) { return outside(key, type, &trace, route) }
+        if key.labelCount == 2, isTasksLabel(key), !networks.isEmpty, !SpecialNames.isPublic(key) {
+            trace.note(.ours(why: "it names the tasks of a service, and there is no such service"))
+            return .nxDomain(Absence(authority: .network(0)))
+        }
         switch SpecialNames.answer(key) {
         case .loopbackPointer:
             trace.note(.special("the loopback address is localhost (RFC 6303)"))

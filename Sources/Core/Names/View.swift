@@ -23,6 +23,8 @@ package final class View: Sendable {
         }
     }
 
+    private enum ZoneKind { case none, beside, only }
+
     package let sandbox: String
     /// In priority order.
     package let networks: [Network]
@@ -30,8 +32,9 @@ package final class View: Sendable {
     package let suffixOrder: [Int]
     /// Names at which a zone file has a SOA record.
     package let zoneApexes: [DomainName]
+    private let zoneKind: ZoneKind
     /// Whether zone files may answer for names that they do not contain.
-    let hasZones: Bool
+    var hasZones: Bool { zoneKind != .none }
     package let profile: NamePolicy.Profile
     var isDocker: Bool { profile == .docker }
     /// Seconds.
@@ -49,6 +52,8 @@ package final class View: Sendable {
     /// The address of the resolver, and of `ns.NETWORK`.
     package let resolverAddress: IPAddress
     let scopes: NameScopes
+    /// Whether it answers for the zones in its tables alone, as an `AuthoritativeZone` does.
+    var isAuthority: Bool { zoneKind == .only }
 
     package init(
         sandbox: String,
@@ -62,7 +67,8 @@ package final class View: Sendable {
         hasNdots: Bool,
         clients: [CIDR]?,
         resolverAddress: IPAddress,
-        scopes: NameScopes
+        scopes: NameScopes,
+        isAuthority: Bool = false
     ) {
         self.scopes = scopes
         self.sandbox = sandbox
@@ -71,7 +77,7 @@ package final class View: Sendable {
             (networks[$0].name.labelCount, $0) < (networks[$1].name.labelCount, $1)
         }
         self.zoneApexes = zoneApexes
-        self.hasZones = hasZones
+        zoneKind = isAuthority ? .only : hasZones ? .beside : .none
         profile = policy.profile
         negativeTTL = policy.negativeTTL
         self.upstreams = upstreams

@@ -5,7 +5,7 @@ import Synchronization
 
 /// The name server's threads; the daemon opens sandboxes and publishes views here.
 ///
-/// Only one thread, the publisher, may call `open`, `close`, `publish` and `stop`. Any thread may
+/// Only one thread, the publisher, may call `open`, `close`, `publish`, `serve` and `stop`. Any thread may
 /// read the counters.
 package final class NameServer: Sendable {
     package struct Limits: Sendable {
@@ -65,6 +65,8 @@ package final class NameServer: Sendable {
     private let gate: Gate
     /// Counts of each slot before its current sandbox.
     private let earlierTallies = Mutex<[Int: SandboxTally]>([:])
+    /// Nil while the zone has no sockets.
+    private let zoneAddress = Mutex<SocketEndpoint?>(nil)
 
     /// Starts the worker threads and waits until they are ready.
     package init(limits: Limits) throws(SystemError) {
@@ -247,7 +249,35 @@ package final class NameServer: Sendable {
 
     /// Publishes new views and names; the index of a view is its slot.
     package func publish(_ views: [PublishedView?], _ tables: NameTables) {
-        board.publish(Snapshot(views: views, tables: tables))
+        board.publish(Snapshot(views: views, tables: tables, zone: board.current?.zone))
+    }
+
+    /// Serves a zone at an address, in place of any earlier one; nil closes its sockets.
+    ///
+    /// `rateLimit`: whole UDP replies per second for a client network; 0 for any number.
+    package func serve(
+        _ zone: (names: AuthoritativeZone, address: SocketEndpoint)?,
+        rateLimit: Int
+    ) throws(SystemError) {
+        if zoneAddress.withLock({ $0 != nil && $0 != zone?.address }) {
+            close(slots: [Snapshot.zoneSlot])
+            zoneAddress.withLock { $0 = nil }
+        }
+        let share = UInt32(clamping: (rateLimit + inboxes.count - 1) / inboxes.count)
+        let view = zone.map {
+            PublishedView(
+                view: $0.names.view,
+                slot: Snapshot.zoneSlot,
+                ownTables: $0.names.tables,
+                rateLimit: share
+            )
+        }
+        if let tables = board.current?.tables ?? zone?.names.tables {
+            board.publish(Snapshot(views: board.current?.views ?? [], tables: tables, zone: view))
+        }
+        guard let address = zone?.address, zoneAddress.withLock({ $0 == nil }) else { return }
+        _ = try open(.address(address), slot: Snapshot.zoneSlot, redirect: false)
+        zoneAddress.withLock { $0 = address }
     }
 
     /// Stops the workers and closes all sockets; clients that wait for an upstream get an answer

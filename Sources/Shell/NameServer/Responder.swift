@@ -38,6 +38,9 @@ package struct Responder: ~Copyable {
     var generator: SeededGenerator
     /// Buffer for the order of an answer's records.
     var order: [UInt16]
+    /// The time of the queries, for views with a rate limit.
+    package var now = Moment.zero
+    private var rate: ReplyRate
     /// A query whose alias leads to an upstream, after the outcome `forwarded`.
     private var aliased: ForwardQuestion?
 
@@ -68,6 +71,7 @@ package struct Responder: ~Copyable {
         self.watch = watch
         key = NameKey(seed: nameSeed)
         generator = SeededGenerator(seed: generatorSeed)
+        rate = ReplyRate(seed: generatorSeed &* 0x9e37_79b9_7f4a_7c15)
         order = [UInt16](repeating: 0, count: Self.shuffledMax)
     }
 
@@ -186,6 +190,11 @@ package struct Responder: ~Copyable {
         if query.type.isMeta, let refusal = Self.refusal(of: query.type) {
             return refuse(query, refusal.code, refusal.error, view, &out)
         }
+        if published.rateLimit > 0, transport == .datagram,
+            !rate.admits(client.address, limit: published.rateLimit, at: now)
+        {
+            return truncate(query, published, &out)
+        }
         key.load(query.labels)
         let verdict = view.verdict(key, type: query.type, in: tables)
         var reply = Reply(query, transport, published)
@@ -208,10 +217,26 @@ package struct Responder: ~Copyable {
             return refuse(query, .refused, .prohibited, view, &out)
         case .refuse(.obsoleteType):
             return refuse(query, .notImp, nil, view, &out)
+        case .refuse(.otherZone):
+            return refuse(query, .refused, .notAuthoritative, view, &out)
         case .forward(let group):
             return pass(query, to: group, view, &out, forward)
         }
         counters.add(.localAnswers)
+        return .replied
+    }
+
+    /// Sends the client to TCP, where its address cannot be forged; the reply is as short as the query.
+    private func truncate(
+        _ query: borrowing QueryView,
+        _ published: PublishedView,
+        _ out: inout OutputSpan<UInt8>
+    ) -> Outcome {
+        var reply = Reply(query, .datagram, published)
+        reply.flags |= HeaderFlags.truncated.rawValue
+        counters.add(.truncated)
+        begin(query, reply, .noError, answers: 0, authorities: 0, additionals: 0, &out)
+        end(reply, .noError, &out)
         return .replied
     }
 

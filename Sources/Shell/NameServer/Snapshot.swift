@@ -16,7 +16,13 @@ package final class PublishedView: Sendable {
     /// profile only.
     let isModern: Bool
 
-    package init(view: View, slot: Int) {
+    /// The names of a view that does not use the node's.
+    let ownTables: NameTables?
+    /// Whole UDP replies per second for a client network, from each worker; 0 for any number.
+    let rateLimit: UInt32
+
+    package init(view: View, slot: Int, ownTables: NameTables? = nil, rateLimit: UInt32 = 0) {
+        (self.ownTables, self.rateLimit) = (ownTables, rateLimit)
         self.view = view
         self.slot = slot
         isModern = view.profile != .docker
@@ -36,10 +42,16 @@ package final class PublishedView: Sendable {
 ///
 /// It is immutable; a worker reads it once per batch.
 final class Snapshot: Sendable {
+    /// No sandbox has this slot.
+    static let zoneSlot = Int.max
+
     let views: [PublishedView?]
     let tables: NameTables
+    /// The zone for clients outside.
+    let zone: PublishedView?
 
-    init(views: [PublishedView?], tables: NameTables) {
+    init(views: [PublishedView?], tables: NameTables, zone: PublishedView? = nil) {
+        self.zone = zone
         self.views = views
         self.tables = tables
     }
@@ -47,7 +59,7 @@ final class Snapshot: Sendable {
     /// The view of the sandbox in this slot; nil without one.
     @inline(__always)
     func view(at slot: Int) -> PublishedView? {
-        slot < views.count ? views[slot] : nil
+        slot < views.count ? views[slot] : slot == Self.zoneSlot ? zone : nil
     }
 }
 
@@ -84,6 +96,9 @@ final class SnapshotBoard: Sendable {
             return state.current
         }
     }
+
+    /// For the publisher.
+    var current: Snapshot? { state.withLock { $0.current } }
 
     /// Marks that the reader holds no snapshot.
     func done(reader: Int) {

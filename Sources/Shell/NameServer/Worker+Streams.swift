@@ -101,7 +101,7 @@ extension Worker {
                         to: message.span,
                         on: stream,
                         published,
-                        snapshot.tables,
+                        published.ownTables ?? snapshot.tables,
                         into: &out
                     )
                 }

@@ -199,8 +199,13 @@ struct Worker: ~Copyable {
         var forwards: [(index: Int, question: ForwardQuestion)] = []
         let snapshot = board.read(reader: index)
         if let snapshot, let published = snapshot.view(at: socket.slot) {
-            for item in 0..<count {
-                answer(item, at: socket, published, snapshot.tables, &forwards)
+            if let tables = published.ownTables {
+                responder.now = Clock.now()
+                for item in 0..<count { answer(item, at: socket, published, tables, &forwards) }
+            } else {
+                for item in 0..<count {
+                    answer(item, at: socket, published, snapshot.tables, &forwards)
+                }
             }
         } else {
             counters.add(.droppedNoView, UInt64(count))

@@ -144,7 +144,7 @@ enum Explanation {
             return Outcome(verdict: .nxDomain, rcode: "NXDOMAIN")
         case .refuse(.internalSandbox):
             return Outcome(verdict: .refused, rcode: "SERVFAIL")
-        case .refuse(.transfer):
+        case .refuse(.transfer), .refuse(.otherZone):
             return Outcome(verdict: .refused, rcode: "REFUSED")
         case .refuse(.obsoleteType):
             return Outcome(verdict: .refused, rcode: "NOTIMP")

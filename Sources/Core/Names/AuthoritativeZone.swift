@@ -1,0 +1,54 @@
+package import Base
+
+/// A zone that is served to any client, with nothing else: no networks, and no upstreams.
+package struct AuthoritativeZone: Sendable {
+    package let view: View
+    package let tables: NameTables
+
+    /// `names` must have the apex with its SOA record; a name without sets exists too.
+    ///
+    /// `seed` is that of the name server's tables.
+    package init(
+        apex: DomainName,
+        names: [DomainName: [RecordSet]],
+        seed: UInt64,
+        compiler: RecordCompiler
+    ) {
+        var all = names
+        // Names between the apex and its records exist (RFC 8020).
+        for name in names.keys.sorted() {
+            var above = name.parent
+            while let empty = above, empty.isAtOrBelow(apex), all[empty] == nil {
+                (all[empty], above) = ([], empty.parent)
+            }
+        }
+        let edits = all.sorted { $0.key < $1.key }.map { name, sets in
+            var block: [UInt8] = []
+            let content = NameBlock.Content(
+                records: NameRecords(sets: sets),
+                sources: [],
+                childCount: 0
+            )
+            NameBlock.append(name, content, image: compiler.image, to: &block)
+            return (name: name, block: Optional(block))
+        }
+        tables = NameTables(
+            zone: NetworkTable(network: .root, seed: seed).following(edits, subnets: [], denial: [])
+        )
+        view = View(
+            sandbox: "\(apex)",
+            networks: [],
+            zoneApexes: [apex],
+            hasZones: true,
+            policy: NamePolicy(),
+            upstreams: UpstreamGroup(id: 0, upstreams: []),
+            domains: [],
+            isInternal: true,
+            hasNdots: false,
+            clients: nil,
+            resolverAddress: .v4(IPv4Address(0)),
+            scopes: NameScopes(),
+            isAuthority: true
+        )
+    }
+}
