@@ -21,7 +21,7 @@ struct ConfigurationDocumentationTests {
 
     @Test("every key in the table is accepted in the file")
     func keys() {
-        #expect(Self.rows.count == 37)
+        #expect(Self.rows.count == 41)
         for row in Self.rows {
             let document = row.key.split(separator: ".").reversed().reduce("\"?\"") { inner, word in
                 "{\"\(word)\": \(inner)}"

@@ -35,6 +35,15 @@ package struct Configuration: Hashable, Sendable {
 }
 
 extension Configuration {
+    /// `dns.external`.
+    package struct External: Hashable, Sendable {
+        package var zone: DomainName
+        /// Nil for port 53 of the advertised address.
+        package var listen: SocketEndpoint?
+        /// Whole UDP replies per second for a client network; 0 for any number.
+        package var rateLimit: Int
+    }
+
     /// The local API's socket.
     package struct API: Hashable, Sendable {
         /// Absolute path of the unix socket.
@@ -69,6 +78,8 @@ extension Configuration {
         package var cacheEntries: Int
         /// Worker threads: 1 to 64.
         package var threads: Int
+        /// Nil unless managers serve a zone for clients outside.
+        package var external: External?
     }
 
     /// A domain and the upstreams for it and its subdomains.

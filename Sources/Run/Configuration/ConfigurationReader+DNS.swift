@@ -18,10 +18,32 @@ extension ConfigurationReader {
             zoneFiles: try zoneFiles(&reader),
             forwardLimit: try reader.int("forwardLimit", in: 1...65535) ?? 1024,
             cacheEntries: try reader.int("cacheEntries", in: 0...Self.cacheEntriesMax) ?? 10000,
-            threads: try reader.int("threads", in: 1...Self.threadsMax) ?? 1
+            threads: try reader.int("threads", in: 1...Self.threadsMax) ?? 1,
+            external: try external(&reader)
         )
         try reader.finish()
         return dns
+    }
+
+    private func external(_ dns: inout ObjectReader) throws(FieldError) -> Configuration.External? {
+        var reader = try section("external", of: &dns)
+        let wanted = "a domain name of up to 100 characters, such as swarm.example.com"
+        let zone = try reader.parsed("zone", as: wanted) { text in
+            let name = text.hasSuffix(".") ? String(text.dropLast()) : text
+            return NameRule.isName(name) && name.utf8.count <= 100 ? try? DomainName(name) : nil
+        }
+        let listen = try reader.parsed("listen", as: "ADDRESS:PORT, such as 0.0.0.0:5353") { text in
+            SocketEndpoint(text).flatMap { $0.port == 0 ? nil : $0 }
+        }
+        let rateLimit = try reader.int("rateLimit", in: 0...10_000_000)
+        try reader.finish()
+        if zone == nil, listen != nil || rateLimit != nil {
+            throw FieldError(
+                path: reader.path(of: "zone"),
+                .wrong(found: "nothing", allowed: wanted)
+            )
+        }
+        return zone.map { .init(zone: $0, listen: listen, rateLimit: rateLimit ?? 1_000) }
     }
 
     /// dockerd's answers have a TTL of 600 s; ours are shorter, because tasks change often.

@@ -55,6 +55,7 @@ package struct RunningParts: Sendable {
 package struct RouteEnvironment: Sendable {
     package let engine: EngineLink
     package let logger: Logger
+    package let zone: ZoneService
     let socket: MountedSocket
     let machine: DockerNode.Machine
     let stateDirectory: String
@@ -64,8 +65,10 @@ package struct RouteEnvironment: Sendable {
         socket: MountedSocket,
         machine: DockerNode.Machine,
         stateDirectory: String,
-        logger: Logger
+        logger: Logger,
+        zone: ZoneService = ZoneService()
     ) {
+        self.zone = zone
         self.engine = engine
         self.socket = socket
         self.machine = machine

@@ -7,6 +7,16 @@ extension SpecReview {
         state.allNodes.filter { $0.manager != nil || $0.spec.desiredRole == .manager }
     }
 
+    /// A warning if managers serve the zone for clients outside at a published port.
+    func zonePorts(in spec: ServiceSpec) -> [String] {
+        if spec.ports.isEmpty { return [] }
+        return possibleLeaders.compactMap(\.description?.zone).compactMap { zone in
+            spec.ports.contains { $0.published == zone.port && $0.transport != .sctp }
+                ? "managers serve the zone \(zone.name) at port \(zone.port); publish another port, or set dns.external.listen"
+                : nil
+        }
+    }
+
     /// The MTUs that leave a container at least the 68 bytes of IPv4, with encryption too.
     private static let mtus = 178...65_535
 

@@ -105,7 +105,7 @@ extension SpecReview {
                 "\($0.name) has no effect: \($0.why)"
             }
             + directories.map(SocketMounts.warning) + ignoredOptions(in: spec)
-            + unknownLabels(in: spec) + sharedVolumes(in: spec)
+            + unknownLabels(in: spec) + sharedVolumes(in: spec) + zonePorts(in: spec)
         var seen: Set<String> = []
         return all.isEmpty ? .null : .strings(all.filter { seen.insert($0).inserted }.prefix(20))
     }

@@ -36,6 +36,19 @@ struct HotPathTests {
         }
     }
 
+    @Test("the zone for clients outside allocates nothing, also above its rate limit")
+    func zone() async throws {
+        try await Probe.with(asksZone: true) { probe in
+            let asked: [(String, UInt16, Bool)] = [
+                ("hot", 6, true), ("_80._tcp.web.hot", 33, true), ("other", 1, false),
+            ]
+            for one in asked { try probe.ask(Self.message(one), times: 50) }
+            let before = try probe.allocations()
+            for one in asked + asked { try probe.ask(Self.message(one), times: 250) }
+            #expect(try probe.allocations() == before)
+        }
+    }
+
     @Test("an allocation would be detected: an alias causes one for each query")
     func planted() async throws {
         try await Probe.with { probe in

@@ -14,9 +14,11 @@ struct Probe: ~Copyable {
     ///
     /// `watchesEveryQuestion` samples every query by name and for the query log, whose lines the
     /// log level suppresses. `upstream` is the loopback port of an upstream for other names.
+    /// `asksZone` sends the queries to a manager's zone `hot`.
     static func with(
         watchesEveryQuestion: Bool = false,
         upstream: UInt16? = nil,
+        asksZone: Bool = false,
         _ body: (borrowing Probe) throws -> Void
     ) async throws {
         guard let interposer = Executable.beside("libCMallocCount.so") else {
@@ -27,8 +29,13 @@ struct Probe: ~Copyable {
         let counts = folder.file("counts")
         let zone = try folder.write("static.zone", "near.hot. 5 IN CNAME web.hot.\n")
         let metrics = "127.0.0.1:\(try FreePort.next())"
+        let outside = "127.77.9.1:\(try FreePort.next())"
+        let manager = """
+            {"engine": null, "cluster": {"init": true, "listen": "127.77.9.1:2377", "advertise": "127.77.9.1"},
+             "dns": {"external": {"zone": "hot", "listen": "\(outside)"}}}
+            """
         let start = Node.Start(
-            configuration: configuration(zone: zone, upstream: upstream),
+            configuration: asksZone ? manager : configuration(zone: zone, upstream: upstream),
             environment: [
                 "LD_PRELOAD": interposer, "MALLOC_COUNT_FILE": counts,
                 "WAGGLE_LOG_LEVEL": "warning", "WAGGLE_METRICS_LISTEN": metrics,
@@ -38,7 +45,13 @@ struct Probe: ~Copyable {
             withoutUpstreams: true
         )
         try await withNode(start) { node in
-            guard let place = try await node.places()["hot"], let server = SocketEndpoint(place),
+            if asksZone {
+                _ = try await eventually {
+                    try await node.waggle("explain web.hot").status == 0
+                }
+            }
+            guard let place = asksZone ? outside : try await node.places()["hot"],
+                let server = SocketEndpoint(place),
                 let metrics = SocketEndpoint(metrics)
             else { throw HarnessError("the sandbox has no address") }
             let probe = Probe(

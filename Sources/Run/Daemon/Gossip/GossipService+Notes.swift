@@ -17,6 +17,13 @@ extension GossipService {
         }
     }
 
+    /// The members that are alive or only suspected by a few; nil if gossip does not answer.
+    func liveAddresses() async -> Set<IPAddress>? {
+        let members = try? await GossipNode.answer { self.node.members($0) }
+        let live = members?.filter { [.alive, .suspect].contains($0.state) && !$0.isDegraded }
+        return live.map { Set($0.compactMap(\.address?.address)) }
+    }
+
     /// The notes of the members that are alive; nil outside of a swarm.
     func notes() async -> [IPAddress: GossipNote]? {
         guard isOfSwarm, let members = try? await GossipNode.answer({ self.node.members($0) })

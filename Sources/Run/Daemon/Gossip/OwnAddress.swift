@@ -10,6 +10,17 @@ package enum OwnAddress {
         "nerdctl", "podman", "vboxnet", "veth", "virbr", "vmnet", "weave",
     ]
 
+    /// The lasting addresses at which other machines may reach this one.
+    static func outer(_ addresses: [InterfaceAddress], first: IPAddress?) -> [IPAddress] {
+        let others = addresses.filter { own in
+            own.isLasting && !own.address.isLinkLocal && own.address != first
+                && !(innerInterfaces + ["br-", "waggle"]).contains(where: own.interface.hasPrefix)
+        }
+        return ((first.map { [$0] } ?? []) + others.map(\.address).sorted()).filter {
+            !$0.isLoopback
+        }
+    }
+
     /// Selects the source address toward the seeds, else the address of the default route's
     /// interface, else that of another network; nil without any.
     ///

@@ -1,0 +1,35 @@
+package import Base
+
+/// What managers need of a node for the zone for clients outside.
+extension NodeDescription {
+    /// The node's addresses at which published ports answer, without loopback.
+    package var publishedAddresses: [IPAddress] {
+        get {
+            engine?.labels["waggle.published"]?.split(separator: " ").compactMap { IPAddress($0) }
+                ?? []
+        }
+        set {
+            engine?.labels["waggle.published"] =
+                newValue.isEmpty ? nil : newValue.prefix(16).map { "\($0)" }.joined(separator: " ")
+        }
+    }
+
+    /// The zone that the node serves while it is a manager, and its port.
+    package var zone: (name: String, port: UInt16)? {
+        get {
+            let words = engine?.labels["waggle.zone"]?.split(separator: " ") ?? []
+            return words.count == 2 ? UInt16(words[1]).map { (String(words[0]), $0) } : nil
+        }
+        set { engine?.labels["waggle.zone"] = newValue.map { "\($0.name) \($0.port)" } }
+    }
+}
+
+extension ClusterState {
+    /// Whether a node answers at the ports of the routing mesh, as far as the state shows.
+    package func isInMesh(_ node: Node) -> Bool {
+        guard let mesh = meshAddress(of: node.id), node.description?.networkProblem == nil else {
+            return false
+        }
+        return network(mesh.network)?.spec.isEncrypted != true || node.description?.wireGuard != nil
+    }
+}
