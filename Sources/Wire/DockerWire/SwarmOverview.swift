@@ -8,9 +8,9 @@ package import SwarmCore
 package struct SwarmOverview {
     /// The pending and failed tasks that are shown for each service.
     private static let problemsMax = 5
-    private static let eventsMax = 30
+    static let eventsMax = 30
 
-    private let state: ClusterState
+    let state: ClusterState
     private let node: DockerNode
 
     package init(_ state: ClusterState, _ node: DockerNode) {
@@ -18,7 +18,7 @@ package struct SwarmOverview {
         self.node = node
     }
 
-    package func json(events: [SwarmEvent]) -> JSONValue {
+    package func json(events: [PageEvent]) -> JSONValue {
         let peers = state.peers
         return [
             "nodes": .array(
@@ -28,7 +28,7 @@ package struct SwarmOverview {
             "networks": .array(
                 state.allNetworks.filter(\.isListed).sorted { $0.name < $1.name }.map(json)
             ),
-            "events": .array(events.suffix(Self.eventsMax).reversed().map(Self.json)),
+            "events": PageEvent.json(events, count: Self.eventsMax),
         ]
     }
 
@@ -47,6 +47,7 @@ package struct SwarmOverview {
         }
         let paths = other.description?.brokenPaths ?? []
         return [
+            "id": .string("\(other.id)"), "address": .string(other.status.address),
             "name": .string(other.hostname), "role": .string(role ?? "worker"),
             "state": .string("\(other.status.state)"),
             "availability": .string("\(other.spec.availability)"),
@@ -63,7 +64,7 @@ package struct SwarmOverview {
 
     private func json(_ service: Service) -> JSONValue {
         let (counts, tasks) = (TaskCounts(service, in: state), state.tasks(of: service.id))
-        let problems = tasks.filter { $0.problem != "" && $0.observed != .shutdown }
+        let problems = tasks.filter { $0.shownProblem != "" && $0.observed != .shutdown }
             .sorted { $0.meta.createdAt > $1.meta.createdAt }
         let current = tasks.count {
             $0.observed == .running && $0.template.value.spec == service.spec.task
@@ -74,6 +75,14 @@ package struct SwarmOverview {
             "mode": .string((service.spec.mode ?? .replicated(replicas: 1)).name),
             "running": .integer(counts.running), "desired": .integer(counts.desired),
             "completed": .integer(counts.completed),
+            "stack": .string(service.spec.annotations.stack),
+            "failed": .bool(
+                state.failedTask(ofJob: service) != nil
+                    || ScheduledJob(service, in: state).map {
+                        !$0.isRunning && $0.lastRun?.hasFailed == true
+                    } == true
+            ),
+            "ports": .strings((service.endpoint?.ports ?? []).prefix(20).map(\.shown)),
             "update": service.updateStatus.map { status -> JSONValue in
                 [
                     "state": .string(status.state.words), "message": .string(status.message),
@@ -90,7 +99,7 @@ package struct SwarmOverview {
                 problems.prefix(Self.problemsMax).map { task -> JSONValue in
                     [
                         "task": .string(task.displayName), "state": .string(task.observed.name),
-                        "reason": .string(task.problem),
+                        "reason": .string(task.shownProblem), "name": .string(name(of: task)),
                     ]
                 }
             ),
@@ -111,14 +120,6 @@ package struct SwarmOverview {
             "name": .string(network.name), "encrypted": .bool(network.spec.isEncrypted),
             "subnets": .strings((network.subnets ?? []).map { "\($0.block)" }),
             "names": .array(names),
-        ]
-    }
-
-    private static func json(_ event: SwarmEvent) -> JSONValue {
-        let changes = event.differences.map { ", \($0.name) \($0.new)" }.joined()
-        return [
-            "time": .integer(event.time.nanoseconds / 1_000_000_000),
-            "text": .string("\(event.kind) \(event.name): \(event.action.rawValue)\(changes)"),
         ]
     }
 }

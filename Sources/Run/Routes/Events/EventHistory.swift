@@ -13,6 +13,8 @@ package final class EventHistory: EventSource {
         var seen = Version.zero
         /// The latest changes, with the times at which they were applied.
         var changes: [(Change, Timestamp)] = []
+        /// The same for the page, with failed tasks and moved volumes.
+        var pageEvents: [PageEvent] = []
         /// All changes so far.
         var count = 0
     }
@@ -25,12 +27,19 @@ package final class EventHistory: EventSource {
 
     /// Call it after each applied entry.
     ///
-    /// Events are made when a client reads them, so that the log does not wait for them.
+    /// Docker's events are made when a client reads them, so that the log does not wait for them.
     package func note(_ store: ClusterStore) {
         let count: Int? = content.withLock { content in
             defer { content.seen = store.state.applied }
             guard case .changes(let changes, _) = store.changes(after: content.seen) else {
                 return nil
+            }
+            content.pageEvents += changes.compactMap { change in
+                change.hasEvent || change.logLine(in: store.state) != nil
+                    ? PageEvent(change, in: store.state, at: .now) : nil
+            }
+            if content.pageEvents.count > 2 * Self.countMax {
+                content.pageEvents.removeFirst(content.pageEvents.count - Self.countMax)
             }
             let news = changes.filter(\.hasEvent)
             if news.isEmpty { return nil }
@@ -42,6 +51,8 @@ package final class EventHistory: EventSource {
         }
         if let count { self.count.publish(count) }
     }
+
+    var pageEvents: [PageEvent] { content.withLock { $0.pageEvents } }
 
     package func events(after seen: Int) -> ([SwarmEvent], count: Int) {
         let (changes, count) = content.withLock {

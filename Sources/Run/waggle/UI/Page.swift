@@ -1,12 +1,19 @@
 package import HTTPAPI
+import JSONWire
 
-/// Answers the browser: three files, and two of the daemon's documents.
+/// Answers the browser: three files, and some of the daemon's documents.
 package struct Page: Sendable {
     private static let files = [
         "": (PackageResources.index_html, "text/html"),
         "page.css": (PackageResources.page_css, "text/css"),
         "page.js": (PackageResources.page_js, "text/javascript"),
     ]
+    private static let routes = [
+        "overview": ["swarm", "overview"], "problems": ["swarm", "problems"],
+        "zone": ["swarm", "zone"],
+        "explain": ["explain"],
+    ]
+    private static let logLinesMax = 50
     private static let policy =
         "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; "
         + "base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
@@ -15,7 +22,10 @@ package struct Page: Sendable {
     private let token: String
     private let daemon: APIClient
 
-    package init(token: String, daemon: APIClient) {
+    private let showsLogs: Bool
+
+    package init(token: String, daemon: APIClient, showsLogs: Bool = false) {
+        self.showsLogs = showsLogs
         self.token = token
         self.daemon = daemon
     }
@@ -41,17 +51,47 @@ package struct Page: Sendable {
         if let (bytes, type) = Self.files[name] {
             return APIResponse(status: 200, contentType: "\(type); charset=utf-8", body: bytes)
         }
-        guard let route = ["overview": ["swarm", "overview"], "explain": ["explain"]][name] else {
-            return .failure(404, "no such page")
+        let query = request.query.filter {
+            ["name", "type", "sandbox", "service", "node"].contains($0.name)
         }
         do {
-            let query = request.query.filter { ["name", "sandbox"].contains($0.name) }
+            if name == "logs" {
+                return try await logs(of: query.first { $0.name == "service" }?.value ?? "")
+            }
+            guard let route = Self.routes[name] else { return .failure(404, "no such page") }
             return try await daemon.send(
                 APIRequest(method: "GET", path: WaggleRoute.prefix + route, query: query)
             )
         } catch {
             return .failure(502, "\(error)")
         }
+    }
+
+    /// The newest lines of a service's tasks, each after its time.
+    private func logs(of service: String) async throws -> APIResponse {
+        guard showsLogs else {
+            return .failure(403, "Logs may hold secrets. To see them, run 'waggle ui --logs'.")
+        }
+        let flags = ["stdout", "stderr", "timestamps"].map { APIRequest.Parameter($0, "1") }
+        let response = try await daemon.send(
+            APIRequest(
+                method: "GET",
+                path: ["services", service, "logs"],
+                query: flags + [.init("tail", "20")]
+            )
+        )
+        guard response.status == 200 else { return response }
+        var (rest, text) = (response.body[...], [UInt8]())
+        // Each frame has a head of 8 bytes, unless the service has a terminal.
+        while rest.count >= 8, rest.first ?? 0 <= 3, rest.dropFirst().starts(with: [0, 0, 0]) {
+            let size = rest.dropFirst(4).prefix(4).reduce(0) { $0 << 8 | Int($1) }
+            text += rest.dropFirst(8).prefix(size)
+            rest = rest.dropFirst(8 + size)
+        }
+        let lines = String(decoding: text + rest, as: UTF8.self).split(whereSeparator: \.isNewline)
+        return .json(
+            .strings(lines.sorted().suffix(Self.logLinesMax).map { String($0.prefix(2_000)) })
+        )
     }
 
     /// The time of the comparison tells nothing.

@@ -11,6 +11,7 @@ struct UICommand: AsyncParsableCommand {
     )
 
     @Option(help: "Port to listen on; 0 for any free one.") var port: UInt16 = 0
+    @Flag(help: "Show the last log lines of services, which may hold secrets.") var logs = false
     @OptionGroup var socket: SocketOption
 
     func run() async throws {
@@ -19,7 +20,7 @@ struct UICommand: AsyncParsableCommand {
         let token = KernelRandom.bytes(16).map { String(UInt16($0) + 256, radix: 16).dropFirst() }
             .joined()
         let client = APIClient(socketPath: daemon.client.socketPath, timeoutMilliseconds: 4_000)
-        let page = Page(token: token, daemon: client)
+        let page = Page(token: token, daemon: client, showsLogs: logs)
         let address = SocketEndpoint(address: .v4(IPv4Address(127, 0, 0, 1)), port: port)
         var limits = APILimits()
         limits.bodyBytesMax = 0

@@ -2,12 +2,19 @@
 "use strict";
 
 const POLL_MILLISECONDS = 400;
+// Logs and a node's problems need calls to other nodes.
+const SLOW_POLL_MILLISECONDS = 3000;
 const MOODS = {
   running: "good", complete: "good", ready: "good", completed: "good",
   failed: "bad", rejected: "bad", orphaned: "bad", down: "bad", paused: "bad", "rollback paused": "bad",
   shutdown: "quiet", remove: "quiet",
 };
 const shown = new Map();
+let newest = null;
+
+// The view is in the URL: #service=NAME, #node=ID or #filter=TEXT.
+const view = () => new URLSearchParams(location.hash.slice(1));
+const byID = id => document.getElementById(id);
 
 function element(tag, className, ...children) {
   const node = document.createElement(tag);
@@ -20,22 +27,31 @@ const line = (...children) => element("div", "line", ...children);
 const quiet = text => element("span", "quiet", text);
 const mood = (state, text = state) => element("span", MOODS[state] ?? "busy", text);
 const count = (number, noun) => `${number} ${noun}${number === 1 ? "" : "s"}`;
+const link = (key, value, text = value) =>
+  Object.assign(element("a", "", text), { href: `#${new URLSearchParams({ [key]: value })}` });
+const date = seconds => new Date(seconds * 1000).toLocaleString();
+
+function age(since) {
+  const seconds = Math.max(0, Date.now() / 1000 - since);
+  const [unit, size] = [["d", 86400], ["h", 3600], ["m", 60]].find(([, size]) => seconds >= 2 * size) ?? ["s", 1];
+  return `${Math.floor(seconds / size)}${unit}`;
+}
 
 // Draws a list again only if it has changed, so that a selection stays.
 function show(id, items, draw, empty) {
-  const key = JSON.stringify(items);
+  const key = JSON.stringify([items, empty]);
   if (shown.get(id) === key) return;
   shown.set(id, key);
   const nodes = items.length || !empty ? items.map(draw) : [element("li", "quiet", empty)];
-  document.getElementById(id).replaceChildren(...nodes);
+  byID(id).replaceChildren(...nodes);
 }
 
 function drawNode(node) {
   const tasks = Object.entries(node.tasks).filter(([state]) => state !== "shutdown")
-    .map(([state, number]) => mood(state, `${number} ${state}`));
+    .map(([state, number]) => mood(node.state === "down" ? "down" : state, `${number} ${state}`));
   return element("li", "",
-    line(element("strong", "", node.name), element("span", "end", mood(node.state))),
-    line(quiet(node.role), node.availability !== "active" && mood(node.availability)),
+    line(element("strong", "", link("node", node.id, node.name)), element("span", "end", mood(node.state))),
+    line(quiet(node.role), quiet(node.address), node.availability !== "active" && mood(node.availability)),
     line(tasks.length ? tasks : quiet("no tasks")),
     node.problem && element("p", "bad", node.problem));
 }
@@ -47,15 +63,28 @@ function drawUpdate({ update, desired }) {
   return line(mood(update.state), bar, `${update.current} of ${desired} updated`, quiet(update.message));
 }
 
+function serviceMood(service) {
+  const hasFailed = service.failed || MOODS[service.update?.state] === "bad";
+  if (hasFailed) return "bad";
+  if (service.mode.endsWith("job")) return service.running || service.problemCount ? "busy" : service.completed ? "good" : "quiet";
+  if (service.running < service.desired) return service.running ? "busy" : "bad";
+  return service.desired ? "good" : "quiet";
+}
+
+function serviceLine(service) {
+  const tasks = service.mode.endsWith("job")
+    ? `${service.failed ? "failed" : `${service.running} running`}, ${service.completed} completed`
+    : `${service.running}/${service.desired}`;
+  return line(element("strong", "", link("service", service.name)), service.stack && quiet(link("filter", service.stack)),
+    quiet(service.image), quiet(service.mode), service.ports.map(quiet), element("span", `end ${serviceMood(service)}`, tasks));
+}
+
 function drawService(service) {
-  const isJob = service.mode.endsWith("job");
-  const state = isJob || service.running >= service.desired ? "good" : service.running ? "busy" : "bad";
-  const tasks = isJob ? `${service.running} running, ${service.completed} completed` : `${service.running}/${service.desired}`;
   const more = service.problemCount - service.problems.length;
   return element("li", "",
-    line(element("strong", "", service.name), quiet(service.image), quiet(service.mode), element("span", `end ${state}`, tasks)),
+    serviceLine(service),
     drawUpdate(service),
-    service.problems.map(task => line(quiet(task.task), mood(task.state), task.reason)),
+    service.problems.map(task => line(quiet(task.name), mood(task.state === "running" ? "" : task.state, task.state), task.reason)),
     service.homes.flatMap(home => home.others.map(other => line(quiet(home.task),
       element("span", other.kind === "earlier" ? "bad" : "", `${other.kind} data of ${other.volumes.join(", ")} is on ${other.node}`),
       quiet(`its home is ${home.node}`)))),
@@ -79,17 +108,66 @@ function paths(nodes) {
   ];
 }
 
+function drawEvent(event) {
+  return element("li", "event", quiet(new Date(event.time * 1000).toLocaleTimeString()), element("span", event.bad ? "bad" : "", event.text));
+}
+
+function drawTask(task) {
+  // The last report of a node that is down says nothing about its tasks.
+  const state = task.state === "running" && task.isLost ? "down" : task.state;
+  return element("li", "",
+    link("service", task.service, task.name), task.nodeID ? link("node", task.nodeID, task.node ?? "removed") : quiet("no node"),
+    quiet(task.addresses.join(" ")), mood(task.reason && state === "running" ? "" : state, state), quiet(task.age), element("span", "", task.reason));
+}
+
+function drawHome(home) {
+  return element("li", "",
+    line(element("strong", "", home.task), `${home.volumes.join(", ")} on ${home.node}`, home.pinned && quiet("pinned"),
+      element("span", `end ${home.state.startsWith("node") ? "bad" : "quiet"}`, home.state)),
+    home.others.map(other => element("p", other.kind === "earlier" ? "bad" : "quiet", `${other.kind} data is on ${other.node}`)));
+}
+
+function drawOpenService({ service, schedule, build }) {
+  return element("li", "", serviceLine(service), drawUpdate(service),
+    build && line(quiet("local build"), build),
+    schedule && line(quiet("schedule"), `${schedule.text} (${schedule.zone})`,
+      schedule.last && [quiet("last run"), date(schedule.last)], schedule.next && [quiet("next"), date(schedule.next)]));
+}
+
+function drawDetails(swarm) {
+  const details = swarm.openService ?? swarm.openNode;
+  const service = swarm.services.find(one => one.name === view().get("service"));
+  const node = swarm.nodes.find(one => one.id === view().get("node"));
+  const subject = service ? { service, schedule: details?.schedule, build: details?.build } : node;
+  show("subject", subject ? [subject] : [], service ? drawOpenService : drawNode, "It does not exist any more.");
+  const down = new Set(swarm.nodes.filter(one => one.state === "down").map(one => one.id));
+  const tasks = (details?.tasks ?? []).map(task => ({ ...task, age: age(task.since), isLost: down.has(task.nodeID) }));
+  const more = (details?.taskCount ?? 0) - tasks.length;
+  show("tasks", more ? [...tasks, more] : tasks, task => task === more ? element("li", "quiet", `and ${more} more`) : drawTask(task), "No tasks.");
+  show("homes", details?.homes ?? [], drawHome, "No local volumes.");
+  show("history", details?.events ?? [], drawEvent, "No events yet.");
+}
+
+function drawSwarm(swarm) {
+  const filter = (view().get("filter") ?? "").trim().toLowerCase();
+  const matches = (...texts) => texts.some(text => text?.toLowerCase().includes(filter));
+  const services = swarm.services.filter(service => matches(service.name, service.stack));
+  const nodes = swarm.nodes.filter(node => matches(node.name));
+  const empty = text => filter ? "Nothing matches the filter." : text;
+  show("nodes", nodes.length || !services.length ? nodes : swarm.nodes, drawNode, empty("No nodes."));
+  show("services", services, drawService, empty("No services yet. Create one with docker service create."));
+  show("networks", swarm.networks.filter(network => matches(network.name, ...network.names.map(one => one.name))), drawNetwork, empty("No networks."));
+  show("paths", paths(swarm.nodes), ([kind, text]) => element("p", kind, text));
+  show("askers", [...swarm.services.filter(service => service.running), ...swarm.networks].map(one => one.name), name => new Option(name));
+  show("events", swarm.events.filter(event => matches(event.text)), drawEvent, empty("No events yet."));
+}
+
 function draw(swarm) {
   const running = swarm.nodes.reduce((sum, node) => sum + (node.tasks.running ?? 0), 0);
   const figures = [count(swarm.nodes.length, "node"), count(swarm.services.length, "service"), count(running, "running task")];
   show("summary", [`${figures.join(", ")}, seen from ${swarm.node}`], text => text);
-  show("nodes", swarm.nodes, drawNode);
-  show("services", swarm.services, drawService, "No services yet. Create one with docker service create.");
-  show("networks", swarm.networks, drawNetwork, "No networks.");
-  show("paths", paths(swarm.nodes), ([kind, text]) => element("p", kind, text));
-  show("askers", [...swarm.services, ...swarm.networks].map(one => one.name), name => new Option(name));
-  show("events", swarm.events, event =>
-    element("li", "line", quiet(new Date(event.time * 1000).toLocaleTimeString()), event.text), "No events yet.");
+  if (byID("details").hidden) drawSwarm(swarm);
+  else drawDetails(swarm);
 }
 
 async function get(path) {
@@ -100,11 +178,13 @@ async function get(path) {
   return body;
 }
 
-async function poll() {
+async function refresh() {
+  const query = `${view()}`;
   let problems;
   try {
-    const swarm = await get("overview");
-    draw(swarm);
+    const swarm = await get(`overview?${query}`);
+    if (query !== `${view()}`) return;
+    draw(newest = swarm);
     problems = swarm.problems;
     document.body.className = "";
   } catch (error) {
@@ -112,13 +192,49 @@ async function poll() {
     document.body.className = "stale";
   }
   show("alerts", problems, text => element("p", "", text));
-  setTimeout(poll, document.hidden ? 5000 : POLL_MILLISECONDS);
 }
 
-document.getElementById("explain").addEventListener("submit", async event => {
+async function refreshRemote() {
+  const query = view();
+  const route = query.has("service") ? "logs" : query.has("node") && "problems";
+  if (!route) return;
+  const lines = await get(`${route}?${query}`).catch(error => [error.message]);
+  if (`${query}` !== `${view()}`) return;
+  if (route === "logs") show("logs", [lines.join("\n") || "No lines."], text => text);
+  else show("problems", lines, text => element("li", "bad", text), "None.");
+}
+
+async function poll(step, milliseconds) {
+  await step();
+  setTimeout(poll, document.hidden ? 5000 : milliseconds, step, milliseconds);
+}
+
+function openView() {
+  const kind = ["service", "node"].find(key => view().has(key));
+  byID("swarm").hidden = byID("filter").hidden = Boolean(kind);
+  byID("details").hidden = !kind;
+  for (const section of document.querySelectorAll("[data-view]")) section.hidden = section.dataset.view !== kind;
+  byID("filter").value = view().get("filter") ?? "";
+  document.title = [view().get("service"), "Waggle"].filter(Boolean).join(" · ");
+  shown.clear();
+  for (const id of ["subject", "tasks", "homes", "history", "logs", "problems"]) byID(id).replaceChildren();
+}
+
+addEventListener("hashchange", () => {
+  openView();
+  refresh();
+  refreshRemote();
+});
+byID("filter").addEventListener("input", ({ target }) => {
+  history.replaceState(null, "", `#${target.value && new URLSearchParams({ filter: target.value })}`);
+  if (newest) draw(newest);
+});
+byID("explain").addEventListener("submit", async event => {
   event.preventDefault();
   const query = new URLSearchParams(new FormData(event.target));
-  document.getElementById("explanation").textContent =
-    await get(`explain?${query}`).then(report => report.text, error => error.message);
+  byID("explanation").textContent = await get(`${query.get("sandbox") ? "explain" : "zone"}?${query}`)
+    .then(report => report.text, error => error.message);
 });
-poll();
+openView();
+poll(refresh, POLL_MILLISECONDS);
+poll(refreshRemote, SLOW_POLL_MILLISECONDS);

@@ -6,7 +6,12 @@ box=(--no-resolve-image --stop-signal KILL box:1 sleep 999)
 create() { docker service create -d --network shop --name "$@"; }
 check "services are created" eval "docker network create -d overlay --opt encrypted shop && echo hidden-secret | docker secret create key - &&
     create web --replicas 4 -p 8080:80 --secret key -e PASSWORD=hidden-value --update-delay 1h ${box[*]} &&
-    create db ${box[*]} && create cache --reserve-memory 9000G ${box[*]}"
+    create db --mount source=data,target=/data --constraint node.hostname==node2 -l com.docker.stack.namespace=store \
+        --no-resolve-image --stop-signal KILL box:1 sh -c 'echo ready for connections; sleep 999' &&
+    create cache --reserve-memory 9000G ${box[*]} &&
+    create migrate --mode replicated-job --restart-condition none --no-resolve-image box:1 sh -c 'exit 3' &&
+    create backup --mode replicated-job -l 'waggle.schedule=0 3 * * *' ${box[*]} &&
+    create search --health-cmd false --health-start-period 1h ${box[*]}"
 eventually "web runs" prints 4/4 docker service ls -f name=web
 check "an update begins" docker service update -d --env-add A=1 web
 
@@ -15,15 +20,38 @@ ui=$!
 trap 'kill "$ui"; stop_nodes' EXIT
 eventually "it prints a URL with a token" grep -E '^http://127\.0\.0\.1:[0-9]+/[0-9a-f]{32}/$' "$work/url"
 url=$(cat "$work/url")
-browse() { timeout 60 chromium --headless --no-sandbox "--user-data-dir=$work/browser" --virtual-time-budget=1500 "$@" "$url" 2> /dev/null; }
+browse() { timeout 60 chromium --headless --no-sandbox "--user-data-dir=$work/browser" --virtual-time-budget=1500 "$@" "$url${view:-}" 2> /dev/null; }
 shows() { browse --dump-dom > "$work/page" && grep -E "$1" "$work/page"; }
 
 eventually "the page shows the update's progress" shows '1 of 4 updated'
 check "the nodes, the names and why a task is pending" eval "grep '5 running tasks' $work/page && grep node2 $work/page && grep 10.0.1.0/24 $work/page && grep 'insufficient resources' $work/page"
-if [ -n "${SCREENSHOTS:-}" ]; then
-    check "a picture is taken" browse --window-size=1100,820 "--screenshot=$SCREENSHOTS/light.png"
-    check "and a narrow, dark one" browse --window-size=500,1400 --force-dark-mode --blink-settings=preferredColorScheme=0 "--screenshot=$SCREENSHOTS/narrow-dark.png"
-fi
+check "a failed job is red" grep -E 'class="end bad">failed, 0 completed' "$work/page"
+check "a task that is not healthy yet says so" grep 'has not passed a health check' "$work/page"
+check "events are sentences, with failed tasks" grep -E 'Task migrate\.[a-z0-9]+ failed on node.: task: non-zero exit \(3\)\.' "$work/page"
+picture() {
+    [ -n "${SCREENSHOTS:-}" ] || return 0
+    check "a picture is taken" browse "--window-size=1100,$2" "--screenshot=$SCREENSHOTS/$1.png"
+    check "and a narrow, dark one" browse --window-size=500,1400 --force-dark-mode --blink-settings=preferredColorScheme=0 "--screenshot=$SCREENSHOTS/$1-narrow-dark.png"
+}
+picture swarm 1000
+view='#filter=store' check "the URL filters by stack" shows 'href="#service=db"'
+check "which leaves out other services" not grep 'href="#service=web"' "$work/page"
+view='#service=backup' check "a job shows its schedule" shows '0 3 \* \* \* \(UTC\)'
+view='#service=db' check "a service shows its task with node and address" shows 'db\.1</a>.*>node2</a><span class="quiet">10\.0\.1\.'
+check "its volume's home, and no logs" eval "grep 'data on node2' $work/page && grep 'waggle ui --logs' $work/page"
+view=#node=$(docker node inspect -f '{{.ID}}' node2)
+check "a node shows its address, tasks and problems" shows '192\.0\.2\.2'
+check "all of them" eval "grep '>db.1<' $work/page && grep -E 'id=\"problems\"[^>]*><li' $work/page"
+picture node 600
+kill "$ui"
+WAGGLE_SOCKET=$work/1/waggle.sock "$waggle" ui --logs > "$work/url2" &
+ui=$!
+eventually "it starts again with logs" grep http "$work/url2"
+url=$(cat "$work/url2") view='#service=db'
+eventually "the service shows its last lines" shows 'ready for connections'
+picture service 600
+view=
+check "it asks a task on another node" prints 'on node2' get "${url}explain?name=web&sandbox=db"
 check "it has no secret or environment value" not prints 'hidden-|aGlkZGVu' get "${url}overview"
 check "it explains a name" prints 'similar name exists: web' get "${url}explain?name=wbe&sandbox=shop"
 check "a wrong token is refused" refuses 403 get "${url%/*/}/0123/overview"

@@ -1,0 +1,25 @@
+import DockerWire
+package import JSONWire
+import Manager
+import Node
+import SwarmCore
+
+extension ServiceRoutes {
+    /// The document of `waggle ui`, with the details of one service or node if that is not empty.
+    package func overview(service: String, node id: String) async throws -> JSONValue {
+        let node = await swarm.node()
+        try node.checkManager()
+        let overview = SwarmOverview(swarm.manager?.state ?? ClusterState(), node)
+        let events = swarm.manager?.events.pageEvents ?? []
+        var json = overview.json(events: events)
+        json["node"] = .string(node.machine.name)
+        if service != "" {
+            json["openService"] = overview.details(ofService: service, events: events, at: .now)
+        }
+        if id != "" { json["openNode"] = overview.details(ofNode: id) }
+        // The page shows an outdated state without a leader, and says so at once.
+        let listed = await swarm.problems(of: node, isThorough: false).filter { $0 != .noQuorum }
+        json["problems"] = .strings(((node.hasLeader ? [] : [.noQuorum]) + listed).map(\.text))
+        return json
+    }
+}

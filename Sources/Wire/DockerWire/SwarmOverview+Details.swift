@@ -1,0 +1,106 @@
+import Base
+package import JSONWire
+package import SwarmCore
+
+/// What the page shows of the service or the node that is open.
+extension SwarmOverview {
+    /// Those that need attention come first.
+    private static let tasksMax = 200
+
+    /// Null if there is no such service.
+    package func details(
+        ofService name: String,
+        events: [PageEvent],
+        at time: Timestamp
+    ) -> JSONValue {
+        guard let service = state.service(named: name), service.isShown else { return .null }
+        let labels = service.spec.annotations.labels
+        var json = json(state.tasks(of: service.id), waits: state.buildWaits(of: service.id))
+        json["schedule"] =
+            ScheduledJob(service, in: state).map { job in
+                [
+                    "text": .optional(labels[ServiceLabel.schedule]),
+                    "zone": .string(labels[ServiceLabel.zone] ?? "UTC"),
+                    "last": Self.seconds(job.lastRun?.start),
+                    "next": Self.seconds(job.nextStart(after: time)),
+                ]
+            } ?? .null
+        json["build"] = .optional(service.spec.task.container?.build?.shortDigest)
+        json["homes"] = .array(
+            state.homes.of(service.name).prefix(Self.tasksMax).map {
+                $0.value.value.json(in: state)
+            }
+        )
+        json["events"] = PageEvent.json(
+            events.filter { $0.service == service.name },
+            count: Self.eventsMax
+        )
+        return json
+    }
+
+    /// Null if there is no node with this id.
+    package func details(ofNode id: String) -> JSONValue {
+        guard let node = NodeID(id).flatMap({ state.node($0) }) else { return .null }
+        var json = json(state.tasks(on: node.id).filter { !$0.isAttachment }, waits: [:])
+        json["engine"] = .optional(node.description?.engine?.version)
+        return json
+    }
+
+    private func json(_ tasks: [SwarmTask], waits: [TaskID: String]) -> JSONValue {
+        func rank(_ task: SwarmTask) -> Int {
+            task.isLive
+                ? task.observed == .running && task.problem == "" ? 2 : 0
+                : task.problem == "" ? 3 : 1
+        }
+        let chosen =
+            tasks.count <= Self.tasksMax
+            ? tasks : (0...3).flatMap { own in tasks.filter { rank($0) == own } }
+        let rows = chosen.prefix(Self.tasksMax).sorted { left, right in
+            (left.template.value.serviceAnnotations.name, left.slot, right.meta.createdAt)
+                < (right.template.value.serviceAnnotations.name, right.slot, left.meta.createdAt)
+        }
+        return [
+            "taskCount": .integer(tasks.count),
+            "tasks": .array(rows.map { json($0, waits[$0.id]) }),
+        ]
+    }
+
+    private func json(_ task: SwarmTask, _ wait: String?) -> JSONValue {
+        let addresses = task.attachments.filter { $0.network != state.ingress }.flatMap(\.addresses)
+        return [
+            "name": .string(name(of: task)),
+            "service": .string(task.template.value.serviceAnnotations.name),
+            "node": .optional(task.node.flatMap { state.node($0)?.hostname }),
+            "nodeID": .optional(task.node?.description), "state": .string(task.observed.name),
+            "addresses": .strings(task.isLive ? addresses.map { "\($0.address)" } : []),
+            "since": Self.seconds(
+                task.status.time == .zero ? task.meta.createdAt : task.status.time
+            ),
+            "reason": .string(wait ?? task.shownProblem),
+        ]
+    }
+
+    /// Such as `web.1`, or with its node's hostname for a global service.
+    func name(of task: SwarmTask) -> String {
+        task.name(on: task.node.flatMap { state.node($0)?.hostname })
+    }
+
+    private static func seconds(_ time: Timestamp?) -> JSONValue {
+        time.map { .integer($0.nanoseconds / 1_000_000_000) } ?? .null
+    }
+}
+
+extension SwarmTask {
+    /// A container that runs is only `starting` until its first health check passes.
+    var shownProblem: String {
+        problem == "" && observed == .starting
+            ? "it is starting, and has not passed a health check yet" : problem
+    }
+}
+
+extension PortConfig {
+    /// Such as `8080:80/tcp`.
+    var shown: String {
+        "\(published == 0 ? "" : "\(published):")\(target)/\(transport)\(mode == .host ? " (host)" : "")"
+    }
+}
