@@ -57,6 +57,9 @@ struct SwarmScenarioTests {
     @Test("a plan says what the deploy then does")
     func plan() async throws { try await run("plan") }
 
+    @Test("SRV records, queries from other nodes, and the zone for clients outside")
+    func discovery() async throws { try await run("discovery") }
+
     @Test("doctor names each planted fault and no other")
     func doctor() async throws { try await run("doctor") }
 

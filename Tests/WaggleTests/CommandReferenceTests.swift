@@ -10,7 +10,7 @@ struct CommandReferenceTests {
         This is the output of `--help`.
 
         A command exits with 0 on success, 1 if it fails, 2 for wrong usage or configuration, 3 if the daemon cannot be
-        reached, and 4 if there is no such object.
+        reached, and 4 if there is no such object. `waggle plan` exits with 5 if it finds changes.
 
         """
 

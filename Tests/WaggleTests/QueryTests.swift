@@ -6,6 +6,23 @@ import waggle
 
 @Suite("Query")
 struct QueryTests {
+    @Test("dig's spellings are understood")
+    func spellings() throws {
+        let plain = try QueryTarget(["web", "SRV"])
+        #expect(
+            try QueryTarget(["SRV", "web"]) == plain && QueryTarget(["web", "IN", "SRV"]) == plain
+        )
+        #expect(try QueryTarget(["web"], type: "srv") == plain)
+        #expect(try QueryTarget(["a", "mx"]).type == .mx)
+        #expect(
+            try QueryTarget([], reverse: "10.0.1.2")
+                == QueryTarget(["2.1.0.10.in-addr.arpa", "PTR"])
+        )
+        #expect(try QueryTarget(["+short", "web", "+vc"]).options == [.short, .tcp])
+        #expect(throws: QueryTargetError.option("+trace")) { try QueryTarget(["web", "+trace"]) }
+        #expect(throws: QueryTargetError.address("web")) { try QueryTarget([], reverse: "web") }
+    }
+
     @Test("arguments are parsed as a server, a name and a type")
     func words() throws {
         let plain = try QueryTarget(["Web.MyNet"])
@@ -26,8 +43,8 @@ struct QueryTests {
             (["@1.1.1.1", "@1.1.1.2", "a"], "specify only one server"),
             (["@one", "a"], "@one is not a server: @ADDR, @ADDR:PORT or @[ADDR6]:PORT"),
             (["a..b"], "a..b is not a domain name: a label has 0 bytes; it must have 1 to 63"),
-            (["a", "B"], "B is not a record type such as A, AAAA, SRV or TYPE65"),
-            (["a", "A", "IN"], "unexpected argument IN"),
+            (["web", "B"], "B is not a record type such as A, AAAA, SRV or TYPE65"),
+            (["a", "A", "CH"], "unexpected argument CH"),
         ]
     )
     func refused(words: [String], message: String) {

@@ -58,15 +58,21 @@ package struct NameHints: Sendable {
         isMissing: Bool,
         others: [String]
     ) -> [String] {
-        var name = text.lowercased()
-        if name.hasSuffix(".") { name.removeLast() }
-        if name.hasPrefix("tasks.") { name.removeFirst(6) }
+        var name = Self.service(in: text, on: networks)
+        // `db.1` is a task of `db`, and `db.back` may be `db` on a network of others.
+        if let dot = name.firstIndex(of: "."), case let rest = name[dot...].dropFirst(),
+            rest.first?.isNumber == true
+                || known.contains(where: { $0.network.lowercased() == rest }),
+            known.contains(where: { $0.names.contains { $0.lowercased() == name[..<dot] } })
+        {
+            name = String(name[..<dot])
+        }
         func isShared(_ one: Known) -> Bool {
             networks.contains { $0.lowercased() == one.network.lowercased() }
         }
         let matches = known.filter { $0.names.contains { $0.lowercased() == name } }
         if let near = matches.first(where: isShared) { return tasks(of: near) }
-        guard isMissing else { return [] }
+        guard isMissing, !others.contains(name) else { return [] }
         if let far = matches.first {
             let own = matches.filter { $0.service == far.service && $0.network != "" }.map(
                 \.network
@@ -85,6 +91,32 @@ package struct NameHints: Sendable {
         return (similar.map { ["a similar name exists: \($0)"] } ?? [])
             + (state == nil && !known.isEmpty && !name.contains(".")
                 ? ["a worker only knows the networks of its tasks; a manager can tell more"] : [])
+    }
+
+    /// The name of the service in `tasks.NAME`, `_80._tcp.NAME` or `NAME.NETWORK`.
+    package static func service(in text: String, on networks: [String]) -> String {
+        var labels = text.lowercased().split(separator: ".")[...]
+        if labels.count > 1, labels.first == "tasks" { labels.removeFirst() }
+        while labels.count > 1, labels.first?.first == "_" { labels.removeFirst() }
+        let name = labels.joined(separator: ".")
+        // Unordered: not these; it is an array.
+        let suffix = networks.map { "." + $0.lowercased() }.first(where: name.hasSuffix)
+        return String(name.dropLast(suffix?.count ?? 0))
+    }
+
+    /// Where a service has SRV records; `found` are their names, `others` all that resolve.
+    package static func portHints(
+        _ found: [String],
+        for text: String,
+        on networks: [String],
+        others: [String]
+    ) -> [String] {
+        let name = service(in: text, on: networks)
+        if !found.isEmpty {
+            return ["the SRV records of \(name) are at \(found.prefix(10).joined(separator: ", "))"]
+        }
+        return others.contains(name)
+            ? ["\(name) has no SRV records; add a label such as waggle.port.http=80"] : []
     }
 
     /// Why a service has no healthy task; empty if it has one.

@@ -24,6 +24,7 @@ package struct Daemon: Sendable {
     private let configuration: Configuration
     /// Changes with a reload.
     private let overlay: Watched<Configuration.Overlay>
+    private let external: Watched<Configuration.External?>
     /// Loads the configuration again on SIGHUP.
     private let reread: @Sendable () throws -> Configuration
 
@@ -34,6 +35,7 @@ package struct Daemon: Sendable {
     ) {
         self.configuration = configuration
         overlay = Watched(configuration.overlay)
+        external = Watched(configuration.dns.external)
         self.reread = reread
     }
 
@@ -90,6 +92,7 @@ package struct Daemon: Sendable {
             loop: loop,
             gossip: gossip,
             overlay: overlay,
+            external: external,
             reread: reread,
             logger: logger
         )
@@ -117,7 +120,9 @@ package struct Daemon: Sendable {
         ServiceNotification.send(.ready)
         // Beside the requests, since it reads the mounts of every container.
         if Host.isRoot { Task { await onThread { sockets.renewMounts(logger) } } }
+        let zone = Task { await swarm.environment.zone.run(on: swarm, swarm.host) }
         let signal = await services.run(ending)
+        zone.cancel()
         ServiceNotification.send(.stopping)
         ending.enter(.swarm)
         await swarm.end()
@@ -162,6 +167,7 @@ package struct Daemon: Sendable {
             gossip: gossip,
             engine: EngineLink(socketPath: engineSocket, machine: settings.machine),
             overlay: overlay,
+            external: external,
             folder: settings.folder,
             runtimeDirectory: configuration.runtimeDirectory,
             machine: settings.machine,
@@ -170,7 +176,9 @@ package struct Daemon: Sendable {
             logger: logger
         )
         let host = SwarmHost(around, conflicts: conflicts, runsTasks: engineSocket != nil)
-        return try SwarmService(settings, host: host)
+        let swarm = try SwarmService(settings, host: host)
+        ResolverSearch(swarm: swarm, host: host).register(with: swarm.driver.calls)
+        return swarm
     }
 
     private func bind(

@@ -40,6 +40,7 @@ struct ReloadService {
     let loop: ControlLoop
     let gossip: GossipControl
     let overlay: Watched<Configuration.Overlay>
+    let external: Watched<Configuration.External?>
     let reread: @Sendable () throws -> Configuration
     let logger: Logger
 
@@ -66,6 +67,7 @@ struct ReloadService {
             await flush()
             gossip.reload(fresh)
             if overlay.value != fresh.overlay { overlay.publish(fresh.overlay) }
+            external.publish(fresh.dns.external)
             logger.info("configuration reloaded")
         } catch {
             await flush()

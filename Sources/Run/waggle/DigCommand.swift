@@ -3,6 +3,8 @@ import Base
 import HTTPAPI
 import JSONWire
 import LinuxSystem
+import Names
+import Waiting
 
 struct DigCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -17,7 +19,9 @@ struct DigCommand: AsyncParsableCommand {
 
     func run() async throws {
         let resolver = try await Resolver(from, at: socket.daemon(for: "dig"))
-        let server = ["@\(resolver.address.address)", "-p", "\(resolver.address.port)"]
+        func words(_ server: SocketEndpoint) -> [String] {
+            ["dig", "@\(server.address)", "-p", "\(server.port)"] + arguments
+        }
         guard Resolver.isInstalled("dig") else {
             throw CommandFailure(
                 .failed,
@@ -26,7 +30,16 @@ struct DigCommand: AsyncParsableCommand {
                 advice: "install bind9-dnsutils, or use 'waggle query --from'"
             )
         }
-        throw resolver.run(["dig"] + server + arguments, for: "dig")
+        guard let relay = resolver.relay else {
+            throw resolver.run(words(resolver.address), for: "dig")
+        }
+        let status = try await relay.run { server in
+            try await onThread { [words = words(server)] in
+                try Program.relay(words, showsOutput: true)
+            }
+        }
+        // The status is dig's own, as it is for a resolver of this node.
+        Waggle.exit(withError: ExitCode(status))
     }
 }
 
@@ -34,7 +47,7 @@ struct DigCommand: AsyncParsableCommand {
 struct Resolver {
     static var help: ArgumentHelp {
         ArgumentHelp(
-            "Service, task, container, network or sandbox of this node that asks.",
+            "Service, task, container, network or sandbox that asks; on a manager, of any node.",
             valueName: "x"
         )
     }
@@ -42,14 +55,22 @@ struct Resolver {
     let address: SocketEndpoint
     /// The path of its network namespace; nil for that of the daemon.
     private let namespace: String?
+    /// Nil for a resolver of this node.
+    let relay: ResolverRelay?
 
     init(_ name: String, at daemon: LocalAPI) async throws {
         let response = try await daemon.send(
             "GET",
             ["swarm", "resolver"],
-            query: [.init("from", name)]
+            query: [.init("from", name), .init("anywhere", "true")]
         )
         let sandbox = try JSONValue(parsing: response.body)
+        if sandbox["name"] == nil, sandbox["node"] != nil {
+            address = SocketEndpoint(address: ResolvConf.ownAddress, port: 53)
+            (namespace, relay) = (nil, ResolverRelay(from: name, daemon: daemon.client))
+            return
+        }
+        relay = nil
         guard let address = sandbox["address"]?.stringValue.flatMap({ SocketEndpoint($0) }) else {
             let why = sandbox["error"]?.stringValue ?? "it has not started"
             throw CommandFailure(

@@ -43,13 +43,14 @@ struct RecordsCommand: AsyncParsableCommand {
 struct ExplainCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "explain",
-        abstract: "Explain step by step how a container's query is answered."
+        abstract: "Explain step by step how a container's query is answered.",
+        discussion: "Without --from, it explains a name of the zone in dns.external."
     )
 
     @Argument(help: "Name to look up.") var name: String
     @Argument(help: "Record type.") var type: String = "A"
     @Option(name: [.customLong("from"), .customLong("sandbox")], help: Resolver.help)
-    var sandbox: String
+    var sandbox: String?
     @OptionGroup var json: JSONFlag
     @OptionGroup var socket: SocketOption
 
@@ -62,15 +63,17 @@ struct ExplainCommand: AsyncParsableCommand {
         } catch {
             throw ValidationError("\(name) is not a domain name: \(error)")
         }
+        if sandbox == nil, !name.contains(".") {
+            throw ValidationError("name the container that asks with --from")
+        }
     }
 
     func run() async throws {
-        let query = [
-            APIRequest.Parameter("name", name), .init("type", type.uppercased()),
-            .init("sandbox", sandbox),
-        ]
+        let query =
+            [APIRequest.Parameter("name", name), .init("type", type.uppercased())]
+            + (sandbox.map { [.init("sandbox", $0)] } ?? [])
         try await socket.daemon(for: "explain").show(
-            ["explain"],
+            sandbox == nil ? ["swarm", "zone"] : ["explain"],
             query: query,
             asJSON: json.json
         ) { $0["text"]?.stringValue ?? "" }

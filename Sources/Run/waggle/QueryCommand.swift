@@ -9,13 +9,16 @@ struct QueryCommand: AsyncParsableCommand {
         commandName: "query",
         abstract: "Query a DNS server, by default the one in /etc/resolv.conf.",
         usage:
-            "waggle query [@ADDR[:PORT]] NAME [TYPE] [--from X] [--tcp] [--dnssec] [--short] [--json]"
+            "waggle query [@ADDR[:PORT]] NAME [TYPE] [--from X] [--tcp] [--dnssec] [--short] [--json]",
+        discussion:
+            "It also takes dig's -x ADDRESS, -t TYPE, -p PORT, +short, +tcp, +dnssec and +noall +answer."
     )
 
-    @Argument(
-        help: ArgumentHelp("@ADDR[:PORT], NAME and TYPE, in that order.", valueName: "words")
-    )
-    var words: [String]
+    @Argument(help: ArgumentHelp("@ADDR[:PORT], NAME and TYPE, in any order.", valueName: "words"))
+    var words: [String] = []
+    @Option(name: .customShort("x"), help: .hidden) var reverse: String?
+    @Option(name: .customShort("t"), help: .hidden) var type: String?
+    @Option(name: .customShort("p"), help: .hidden) var port: UInt16?
     @Flag(help: "Use TCP.") var tcp = false
     @Flag(help: "Request DNSSEC signatures.") var dnssec = false
     @Flag(help: "Print only the answer's values.") var short = false
@@ -23,57 +26,91 @@ struct QueryCommand: AsyncParsableCommand {
     @OptionGroup var json: JSONFlag
     @OptionGroup var socket: SocketOption
 
+    private func target() throws(QueryTargetError) -> QueryTarget {
+        try QueryTarget(words, reverse: reverse, type: type)
+    }
+
     func validate() throws {
         do {
-            _ = try QueryTarget(words)
+            _ = try target()
         } catch {
             throw ValidationError("\(error)")
         }
-        if from != nil, words.contains(where: { $0.hasPrefix("@") }) {
+        if from != nil, port != nil || words.contains(where: { $0.hasPrefix("@") }) {
             throw ValidationError("give either --from or @ADDR")
         }
     }
 
     func run() async throws {
-        if let from {
-            let resolver = try await Resolver(from, at: socket.daemon(for: "query"))
-            let flags = [
-                ("--tcp", tcp), ("--dnssec", dnssec), ("--short", short), ("--json", json.json),
-            ]
-            let own = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
-            let arguments = flags.filter(\.1).map(\.0) + ["--", "@\(resolver.address)"] + words
-            throw resolver.run([own, "query"] + arguments, for: "query")
+        let target = try target()
+        guard let from else {
+            let exchange =
+                target.server.map { (endpoint: $0, scope: target.scope) } ?? Self.systemServer()
+            let server = SocketEndpoint(
+                address: exchange.endpoint.address,
+                port: port ?? exchange.endpoint.port
+            )
+            return try await ask(
+                target,
+                QueryExchange(server: server, scope: exchange.scope),
+                shownAs: server
+            )
         }
-        let target = try QueryTarget(words)
-        let exchange =
-            if let server = target.server {
-                QueryExchange(server: server, scope: target.scope)
-            } else { Self.systemExchange() }
+        let resolver = try await Resolver(from, at: socket.daemon(for: "query"))
+        if let relay = resolver.relay {
+            return try await relay.run {
+                try await ask(target, QueryExchange(server: $0), shownAs: resolver.address)
+            }
+        }
+        let flags = [
+            ("--tcp", tcp), ("--dnssec", dnssec), ("--short", short), ("--json", json.json),
+        ]
+        let options = [("-x", reverse), ("-t", type)].flatMap { flag, value in
+            value.map { [flag, $0] } ?? []
+        }
+        let own = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
+        let arguments =
+            flags.filter(\.1).map(\.0) + options + ["--", "@\(resolver.address)"] + words
+        throw resolver.run([own, "query"] + arguments, for: "query")
+    }
+
+    private func ask(
+        _ target: QueryTarget,
+        _ exchange: QueryExchange,
+        shownAs server: SocketEndpoint
+    ) async throws {
         let message = QueryMessage(
             id: .random(in: .min ... .max),
             name: target.name,
             type: target.type,
-            dnssec: dnssec
+            dnssec: dnssec || target.options.contains(.dnssec)
         )
         do {
-            let reply = try await exchange.ask(message, overTCP: tcp)
-            let style: QueryPrinter.Style = json.json ? .json : short ? .short : .full
+            var reply = try await exchange.ask(
+                message,
+                overTCP: tcp || target.options.contains(.tcp)
+            )
+            reply.server = server
+            let style: QueryPrinter.Style =
+                if json.json { .json } else if short || target.options.contains(.short) {
+                    .short
+                } else if target.options.contains(.noall) { .answers } else { .full }
             Console.write(try QueryPrinter.text(reply, to: message, style: style))
         } catch {
             throw CommandFailure(
                 .failed,
                 what: "query",
-                why: "\(exchange.server): \(error)",
+                why: "\(server): \(error)",
                 advice: "check the server's address or try --tcp"
             )
         }
     }
 
-    /// An exchange with the first server in `/etc/resolv.conf`.
-    private static func systemExchange() -> QueryExchange {
+    /// The first server in `/etc/resolv.conf`.
+    private static func systemServer() -> (endpoint: SocketEndpoint, scope: InterfaceScope?) {
         let file = FileManager.default.contents(atPath: "/etc/resolv.conf")
         let text = file.map { SavedText.text(Array($0)) } ?? ""
         let server = ResolvConf(text, own: nil).askedServers[0]
-        return QueryExchange(server: server.endpoint, scope: server.scope)
+        return (server.endpoint, server.scope)
     }
 }

@@ -10,7 +10,7 @@ import LDNS
 /// process, never in the daemon.
 package enum QueryPrinter {
     package enum Style {
-        case full, short, json
+        case full, short, answers, json
     }
 
     /// Throws: `CommandFailure` for a malformed reply.
@@ -40,6 +40,12 @@ package enum QueryPrinter {
             switch style {
             case .short:
                 return try MessagePrinter.answers(of: reply.bytes)
+            case .answers:
+                let lines = try MessagePrinter.text(of: reply.bytes).split(separator: "\n")
+                return lines.drop { !$0.hasPrefix(";; ANSWER SECTION") }.dropFirst().prefix {
+                    !$0.hasPrefix(";")
+                }
+                .joined(separator: "\n")
             case .full:
                 let transport = reply.isOverTCP ? "tcp" : "udp"
                 return try MessagePrinter.text(of: reply.bytes)

@@ -1,12 +1,18 @@
 import Glibc
 
 extension Program {
-    /// Runs a program with this process's standard input and error, and discards its output.
+    /// Runs a program with this process's standard input and error, and its output if that is shown.
     ///
     /// Returns its exit status, which is 128 and the signal if one has ended it.
-    package static func relay(_ words: [String]) throws(Failure) -> Int32 {
+    package static func relay(_ words: [String], showsOutput: Bool = false) throws(Failure) -> Int32
+    {
         let output = try inputFile(words[0], "")
-        let child = try start(words, STDIN_FILENO, output.raw, STDERR_FILENO)
+        let child = try start(
+            words,
+            STDIN_FILENO,
+            showsOutput ? STDOUT_FILENO : output.raw,
+            STDERR_FILENO
+        )
         var status: Int32 = 0
         while unsafe waitpid(child, &status, 0) < 0, errno == EINTR {}
         return status & 0x7f == 0 ? (status >> 8) & 0xff : 128 + status & 0x7f

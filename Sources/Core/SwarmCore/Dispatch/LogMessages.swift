@@ -26,6 +26,8 @@ package struct LogQuery: Hashable, Sendable {
         case volumes = 3
         /// A survey of the node's local builds, or one end of a copy.
         case images = 4
+        /// A query or an explanation from one of the node's resolvers, or the node's problems.
+        case questions = 5
     }
 
     package var purpose = Purpose.log

@@ -5,6 +5,7 @@ import JSONWire
 import LinuxSystem
 import NameServer
 import Names
+import Routes
 
 /// Answers requests under `/waggle/v1` on the control thread or the gossip service.
 struct LocalAPI: Sendable {
@@ -35,11 +36,9 @@ struct LocalAPI: Sendable {
                 return .json(report.json, index: report.index)
             case .network(let name, _): return try await network(name)
             case .explain(let name, let type, let sandbox):
-                return try await ResolverSearch(loop: loop, swarm: swarm).explain(
-                    name,
-                    type,
-                    from: sandbox
-                )
+                let search = ResolverSearch(swarm: swarm, host: swarm.host)
+                let report = try await search.explain(name, type, from: sandbox)
+                return .json(report, index: try await loop.perform { $0.waiters.index })
             default: return try await loop.perform { state in state.answer(route) }
             }
         } catch let fault as DockerFault {
@@ -132,7 +131,8 @@ extension ControlState {
 
     private mutating func carryOut(_ route: WaggleRoute) throws(Failure) -> APIResponse {
         switch route {
-        case .gossip, .audit, .status, .network: preconditionFailure("LocalAPI answers these")
+        case .gossip, .audit, .status, .network, .explain:
+            preconditionFailure("LocalAPI answers these")
         case .top: return .json(Reports.top(self).json, index: waiters.index)
         case .sandboxes: return list(Reports.sandboxes(self).map { $0.json })
         case .endpoints(let network, _):
@@ -140,8 +140,6 @@ extension ControlState {
         case .networks: return list(Reports.networks(self).map { $0.json })
         case .records(let network, _):
             return list(Reports.records(of: try known(network), self).map { $0.json })
-        case .explain(let name, let type, let sandbox):
-            return try explain(name, type, sandbox)
         case .addSandbox(let request):
             try add(request)
             let report = keeper.sandboxes[request.name].map { Reports.sandbox($0) }
@@ -209,24 +207,5 @@ extension ControlState {
             throw .refused(.noNetwork((try? DomainName(network)) ?? .root))
         }
         return name
-    }
-
-    private mutating func explain(
-        _ name: String,
-        _ type: String,
-        _ sandbox: String
-    ) throws(Failure) -> APIResponse {
-        guard let known = registry.sandboxes[sandbox] else { throw .refused(.noSandbox(sandbox)) }
-        guard let type = RecordType(type) else {
-            return .failure(400, "type: \"\(type)\" is not a record type; use A, SRV or TYPE65")
-        }
-        do throws(NameError) {
-            let name = try DomainName(name)
-            let view = publication.view(of: known, registry, keeper)
-            let report = Explanation.report(of: name, type, in: view, self)
-            return .json(report.json, index: waiters.index)
-        } catch {
-            return .failure(400, "name: \"\(name)\" is not a domain name: \(error)")
-        }
     }
 }

@@ -22,7 +22,7 @@ struct SwarmRoutes: Sendable {
     static func concerns(_ request: APIRequest) -> Bool { request.path.starts(with: prefix) }
 
     static func bodyMode(of request: APIRequest) -> APIBodyMode {
-        request.path.starts(with: prefix + ["plans"]) ? .collected : .streamed
+        request.path == prefix + ["restore"] ? .streamed : .collected
     }
 
     func answer(_ request: APIRequest, _ input: APIInput) async -> APIAnswer {
@@ -49,7 +49,9 @@ struct SwarmRoutes: Sendable {
     }
 
     private func respond(_ request: APIRequest, _ input: APIInput) async throws -> APIResponse {
-        let parameter = request.parameter
+        let (parameter, search) = (
+            request.parameter, ResolverSearch(swarm: swarm, host: swarm.host)
+        )
         switch (
             request.path.dropFirst(Self.prefix.count).joined(separator: "/"), request.method
         ) {
@@ -72,10 +74,26 @@ struct SwarmRoutes: Sendable {
             return .done
         case ("doctor", "GET"):
             return .json(await SwarmDoctor(swarm: swarm, host: swarm.host).report())
-        case ("overview", "GET"): return .json(try await overview())
+        case ("overview", "GET"):
+            let page = ServiceRoutes(swarm: swarm)
+            return .json(
+                try await page.overview(service: parameter("service"), node: parameter("node"))
+            )
+        case ("problems", "GET"): return .json(try await search.problems(of: parameter("node")))
         case ("resolver", "GET"):
-            let search = ResolverSearch(loop: swarm.host.around.loop, swarm: swarm)
-            return .json(try await search.sandbox(of: parameter("from")).json)
+            let isAnywhere = parameter("anywhere") == "true"
+            return .json(try await search.resolver(of: parameter("from"), isAnywhere: isAnywhere))
+        case ("query", "POST"):
+            let isStream = parameter("tcp") == "true"
+            let reply = try await search.query(
+                request.body,
+                isStream: isStream,
+                from: parameter("from")
+            )
+            return APIResponse(status: 200, contentType: "application/dns-message", body: reply)
+        case ("zone", "GET"):
+            let zone = swarm.environment.zone
+            return .json(try zone.explanation(of: parameter("name"), type: parameter("type")))
         case ("jobs", "GET"): return .json(try await ServiceRoutes(swarm: swarm).jobs())
         case ("jobs/run", "POST"):
             try await ServiceRoutes(swarm: swarm).run(job: parameter("name"))
@@ -84,25 +102,13 @@ struct SwarmRoutes: Sendable {
         case ("rebalance", "POST"):
             return .json(try await ServiceRoutes(swarm: swarm).rebalance(parameter("service")))
         case ("backup", _), ("jobs", _), ("doctor", _), ("overview", _), ("resolver", _),
-            ("volumes", _):
+            ("volumes", _), ("problems", _), ("zone", _):
             return RouteError.method(request.method, allowed: ["GET", "HEAD"]).response
         case ("restore", _), ("reconnect", _), ("jobs/run", _), ("rebalance", _),
-            ("volumes/move", _):
+            ("volumes/move", _), ("query", _):
             return RouteError.method(request.method, allowed: ["POST"]).response
         default: return RouteError.notFound(request.path).response
         }
-    }
-
-    private func overview() async throws -> JSONValue {
-        let node = await swarm.node()
-        try node.checkManager()
-        let overview = SwarmOverview(swarm.manager?.state ?? ClusterState(), node)
-        var json = overview.json(events: swarm.manager?.events.events(after: 0).0 ?? [])
-        json["node"] = .string(node.machine.name)
-        // The page shows an outdated state without a leader, and says so at once.
-        let listed = await swarm.problems(of: node).filter { $0 != .noQuorum }
-        json["problems"] = .strings(((node.hasLeader ? [] : [.noQuorum]) + listed).map(\.text))
-        return json
     }
 
     private func backup() async throws -> APIResponse {

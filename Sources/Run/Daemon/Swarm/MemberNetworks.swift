@@ -27,11 +27,13 @@ final class MemberNetworks: NodeNetworks {
     /// The data plane's restorations that were logged.
     private let restorations = Atomic(0)
     private let missing = Mutex<MachineFeatures.Missing?>(nil)
+    private let published = Mutex<[IPAddress]>([])
     private let knownClashes = Mutex<(all: [OverlayProblem], until: Moment)>(([], .zero))
 
     init(_ node: RunningNode, _ around: SwarmHost.Surroundings) {
         self.node = node
         self.around = around
+        defer { readPublishedAddresses() }
         tasks = TaskConnections(node, around)
         paths = PathMonitor(tasks.plane, node.orders, around.logger)
         encryption = NodeEncryption(around.folder, tasks.plane)
@@ -50,6 +52,8 @@ final class MemberNetworks: NodeNetworks {
         encryption.describe(&description, at: node.member?.tunnel)
         description.dataPathAddress = node.member?.tunnel.map { "\($0)" }
         description.networkProblem = missingFeature.map { ($0.isOnlyMesh, $0.reason) }
+        description.publishedAddresses = published.withLock { $0 }
+        description.zone = around.external.value.map { ("\($0.zone)", $0.listen?.port ?? 53) }
         description.devices = around.devices.offered
         description.brokenPaths = Set(paths.broken.keys.map(\.node)).sorted().map { "\($0)" }
     }
@@ -129,6 +133,7 @@ final class MemberNetworks: NodeNetworks {
         case .prepare: try await prepare()
         case .update(let plan): return try await update(plan)
         case .repair(let isWhole):
+            readPublishedAddresses()
             if isWhole { try await lookAgain() }
             return await plane.repair(isWhole ? .all : .host)
         case .admit(let task): tasks.admit(task)
@@ -143,6 +148,15 @@ final class MemberNetworks: NodeNetworks {
         if missingFeature != nil { await tryFeatures() }
         storeGatewaySubnet()
         tasks.names.declareServices()
+    }
+
+    private func readPublishedAddresses() {
+        guard let all = try? NetworkInterfaces.addresses() else { return }
+        let own = OwnAddress.outer(all, first: node.member?.host)
+        let blocks = around.overlay.value.publish
+        published.withLock {
+            $0 = own.filter { address in blocks.contains { $0.contains(address) } }
+        }
     }
 
     private func tryFeatures() async {
@@ -202,6 +216,7 @@ final class MemberNetworks: NodeNetworks {
     private func join(_ mesh: RoutingMesh?) async throws -> [OverlayProblem]? {
         let (addresses, tables) = (around.overlay.value.publish, plane.tables)
         if mesh == tables.mesh, addresses == tables.publishedAt { return nil }
+        readPublishedAddresses()
         let problems = await plane.setMesh(mesh, publishedAt: addresses)
         guard let mesh else { return problems }
         // Containers answer to this address.

@@ -14,7 +14,8 @@ extension SwarmHost: ServingHost {
             socket: around.socket,
             machine: around.machine,
             stateDirectory: around.folder.stateDirectory,
-            logger: around.logger
+            logger: around.logger,
+            zone: around.zone
         )
     }
 
@@ -27,7 +28,7 @@ extension SwarmHost: ServingHost {
     }
 
     func nameProblems() async -> [NodeProblem] {
-        (try? await around.loop.perform { Reports.problems($0) }) ?? []
+        (try? await around.loop.perform { Reports.problems($0) } + around.zone.problems) ?? []
     }
 
     func networkProblems(isThorough: Bool) async -> [NodeProblem] {

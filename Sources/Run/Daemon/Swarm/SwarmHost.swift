@@ -20,6 +20,8 @@ final class SwarmHost: NodeHost {
         let gossip: GossipControl
         let engine: EngineLink
         let overlay: Watched<Configuration.Overlay>
+        let external: Watched<Configuration.External?>
+        let zone = ZoneService()
         let folder: SwarmFolder
         /// Where containers get their secrets and configs from.
         let runtimeDirectory: String
