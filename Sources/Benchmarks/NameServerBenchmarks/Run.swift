@@ -32,6 +32,7 @@ final class Run {
         if parts.contains("sandboxes") { try sandboxes() }
         if parts.contains("names") { try manyNames() }
         if parts.contains("forwarding") { try forwarding() }
+        if parts.contains("zone") { try zone() }
         var notes: [String] = []
         if parts.contains("limit") { notes = try limit() }
         print()
@@ -153,6 +154,30 @@ final class Run {
             hold("the same over dockerd's", results.cpu("dockerd"), goal: 1 / 3, ceiling: 0.45)
         } catch let error as DockerField.Absence {
             print("dockerd is left out: \(error.reason)")
+        }
+    }
+
+    /// The zone for clients outside; Tests/Scripts/bench-zone gives it a namespace.
+    private func zone() throws {
+        guard let ours = try field.startZone(),
+            let knot = try field.startRivals().first(where: { $0.name == "knotd" })
+        else { return absent() }
+        let entries = [Entry(knot, Field.one), Entry(ours, Field.node)]
+        // An answer with one address has 16 bytes more than its query.
+        let size = try bytes(Field.node, ours)
+        hold("bytes of the zone's answer over 48", Double(abs(size - 48)), goal: 0, ceiling: 0)
+        for (burst, rate) in [(32, 100_000), (1, 20_000)] {
+            let results = try measure(
+                "zone A, \(burst) at once, \(rate)/s",
+                Self.load(burst: burst, rate: rate),
+                entries
+            )
+            hold(
+                "\(results.title): CPU over knotd's",
+                results.cpu("knotd"),
+                goal: 1.05,
+                ceiling: 1.2
+            )
         }
     }
 
