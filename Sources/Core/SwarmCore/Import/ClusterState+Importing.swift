@@ -76,6 +76,8 @@ extension ClusterState {
     /// A former node that cannot take tasks yet, and until when other tasks wait for it.
     func awaitedNode(at time: Timestamp) -> (hostname: String, until: Timestamp)? {
         guard let until = cluster?.value.expectsUntil, time < until else { return nil }
+        // A swarm on other machines has none of the former nodes, and would wait in vain.
+        guard nodes.contains(where: { $0.value.value.formerID != nil }) else { return nil }
         let starting = nodes.lazy.map(\.value.value).first {
             $0.formerID != nil && $0.spec.availability == .active && !$0.takesTasks
         }
