@@ -32,7 +32,13 @@ struct SwarmOldToolsTests {
                 func current(_ script: String) async throws -> String {
                     try await both.run(script, at: session.node.socket)
                 }
-                #expect(try await current("docker service update -q --force web") == "web")
+                let lines = try await current("docker service update -q --force web").split(
+                    separator: "\n"
+                )
+                #expect(
+                    lines.count == 2 && lines[0].hasPrefix("using the local build")
+                        && lines[1] == "web"
+                )
                 #expect(await session.answers("127.0.0.1:8080"))
                 try await both.compare(BothSockets.compose, shows: "front\nback")
                 let twice = try await current("docker network create a; docker network create a")

@@ -39,6 +39,8 @@ struct SwarmRegistryTests {
             )
             let inside = ["nsenter", "--net=/run/netns/\(session.engine.space)"]
             let image = "127.0.0.1:5001/app"
+            // Without it, the retagged image would be a local build.
+            let pull = ["--label", "waggle.image=pull"]
             try await session.done("swarm init --advertise-addr 127.0.0.1")
             try await session.done("run --name source box:1 hostname")
             try await session.done(["commit", "-c", "ENV AGE=new", "source", "127.0.0.1:5000/app"])
@@ -47,7 +49,7 @@ struct SwarmRegistryTests {
                     let push = "push 127.0.0.1:5000/app"
                     #expect(try await eventually { try await session.docker(push).status == 0 })
                     try await session.done("tag box:1 \(image)")
-                    try await session.create("pulled", [], SwarmSession.server, image: image)
+                    try await session.create("pulled", pull, SwarmSession.server, image: image)
                     try await session.done("service create -d --name pinned \(image) sleep 99")
                     #expect(await session.runs("pinned", 1, image: "\(image):latest@sha256:"))
                     #expect(await session.runs("pulled", 1, image: image))
@@ -57,7 +59,7 @@ struct SwarmRegistryTests {
                     )
                 }
             }
-            try await session.create("local", [], SwarmSession.server, image: image)
+            try await session.create("local", pull, SwarmSession.server, image: image)
             #expect(await session.runs("local", 1, image: image))
             #expect(session.node.complaints.contains("using the local image"))
         }

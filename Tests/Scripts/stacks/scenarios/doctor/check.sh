@@ -78,7 +78,7 @@ check "more services are created" eval "docker network create -d overlay far &&
     docker service create -d --name apart --network far --constraint node.hostname==node2 ${server[*]} &&
     docker service create -d --name stuck --network shop --constraint node.hostname==none ${server[*]} &&
     docker service create -d --name broken --restart-condition none --no-resolve-image box:1 sh -c 'exit 3'"
-eventually "the node of a task is named" refuses 'run the command on node2' waggle_on 1 dig --from apart web
+eventually "a task on another node is asked" prints '^10\.[0-9.]+$' waggle_on 1 dig --from apart +short tasks.apart
 check "explain names the other network" prints 'hint: the service apart is on the network far' waggle_on 1 explain apart --from web
 eventually "it names a pending task" prints 'hint: .*stuck.1 is pending: no suitable node' waggle_on 1 explain tasks.stuck --from web
 check "it names a similar name" prints 'hint: a similar name exists: web' waggle_on 1 explain wbe --from web
