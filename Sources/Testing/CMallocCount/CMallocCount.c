@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
+#include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -29,12 +30,17 @@ static _Thread_local entry *own __attribute__((tls_model("initial-exec")));
 __attribute__((constructor)) static void open_counts(void) {
     const char *path = getenv("MALLOC_COUNT_FILE");
     if (!path) return;
-    int file = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    int file = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    // Programs that the daemon starts load this library too, and must leave its counts alone.
+    if (file >= 0 && flock(file, LOCK_EX | LOCK_NB) != 0) {
+        close(file);
+        return;
+    }
     size_t bytes = (malloc_count_threads_max + 1) * sizeof(entry);
-    if (file < 0 || ftruncate(file, (off_t)bytes) != 0) abort();
+    if (file < 0 || ftruncate(file, 0) != 0 || ftruncate(file, (off_t)bytes) != 0) abort();
     void *map = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
     if (map == MAP_FAILED) abort();
-    close(file);
+    // The file stays open for its lock.
     entries = map;
 }
 
