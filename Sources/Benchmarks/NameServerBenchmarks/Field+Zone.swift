@@ -21,7 +21,8 @@ extension Field {
             [NameServerBenchmarks.waggle, "daemon", "--config", configuration],
             place
         )
-        // The node's address reaches the state a moment after the start.
+        // The probe takes any reply, also a denial from before the node's address is in the state.
+        // `Run.zone` checks that the measured reply has the address.
         Thread.sleep(forTimeInterval: 2)
         return peer
     }

@@ -45,7 +45,7 @@ struct ImportRoutes {
         return new
     }
 
-    /// The old unlock key stays valid, so that nobody has to note a new one.
+    /// Takes over the unlock key of Docker's swarm, so operators keep the key that they have stored.
     private func importSettings(_ fields: Fields) throws(DockerFault) -> DockerAnswer {
         guard let old = state.cluster?.value else { throw .noLeader }
         var spec = old.spec

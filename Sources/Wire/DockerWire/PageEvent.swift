@@ -91,7 +91,7 @@ package struct PageEvent: Sendable {
             ? nil : "\(subject) is \(news.joined(separator: " and "))."
     }
 
-    /// The newest events first, at most so many; the order is the log's, and times never go back.
+    /// The last `count` events of the Raft log, newest first; no event's time is after its successor's.
     static func json(_ events: [PageEvent], count: Int) -> JSONValue {
         var limit = events.last?.time ?? .zero
         return .array(

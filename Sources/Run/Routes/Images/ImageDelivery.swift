@@ -78,6 +78,7 @@ package final class ImageDelivery: Sendable {
             guard let due = term?.courier.nextWake?.moment,
                 due < term?.timer?.moment ?? .distantFuture
             else { return }
+            // The courier's next wake-up; a timer that is cancelled must not fire.
             term?.timer?.task.cancel()
             let pause = Duration.nanoseconds(due.nanoseconds - now.nanoseconds)
             term?.timer = (

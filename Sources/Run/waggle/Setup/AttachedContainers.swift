@@ -85,6 +85,7 @@ struct AttachedContainers {
                 } catch let failure as CommandFailure
                     where failure.why.contains("not found") && .now < limit
                 {
+                    // The first manager may not have created the network yet.
                     try await Task.sleep(for: .milliseconds(500))
                 }
             }

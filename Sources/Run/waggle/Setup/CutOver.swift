@@ -183,6 +183,7 @@ struct CutOver {
                     "check the address, and run the command again"
                 )
             }
+            // The first manager may still be starting, and nothing announces that it listens.
             try await Task.sleep(for: .milliseconds(200))
         }
     }

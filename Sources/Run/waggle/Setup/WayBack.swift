@@ -60,6 +60,7 @@ struct WayBack {
                     "run the command on a manager; if none has a quorum, stop them with 'docker swarm leave --force'"
                 )
             }
+            // Docker's API has no events for tasks.
             try await Task.sleep(for: .milliseconds(250))
         }
         try await waggle.docker("POST", ["swarm", "leave"], query: [.init("force", "true")])
