@@ -140,6 +140,21 @@ struct BuildTests {
         #expect(swarm.state.service(named: "web")?.spec.task.container?.build == nil)
     }
 
+    @Test("a manager whose engine hangs has no new name pulled, and keeps no outdated build")
+    func hanging() throws {
+        var swarm = try deployed()
+        swarm.node.image = .pulled
+        let proxy = serviceBody("proxy", image: "nginx:1")
+        try swarm.deploy(proxy)
+        swarm.node.image = .unknown
+        #expect(try swarm.deploy(serviceBody("new", image: "other")).contains("try again"))
+        #expect(swarm.state.service(named: "new") == nil)
+        #expect(try swarm.deploy(web).contains("try again"))
+        #expect(try swarm.deploy(proxy).contains("nodes go on pulling it"))
+        try edit(&swarm, isUpdate: false) { $0["Mode"]?["Replicated"]?["Replicas"] = 3 }
+        #expect(builds(swarm) == [try testBuild("1")] && swarm.live("web").count == 3)
+    }
+
     @Test("the label decides against a digest and against the manager's image")
     func labels() throws {
         var swarm = try ModelSwarm.current()

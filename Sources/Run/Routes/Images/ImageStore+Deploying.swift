@@ -5,7 +5,7 @@ import Waiting
 
 /// What a deploy learns of the manager's own image.
 extension ImageStore {
-    /// A manager whose engine hangs still takes changes.
+    /// A manager whose engine hangs still takes the changes that do not depend on its images.
     private static let lookTimeout = Duration.seconds(5)
 
     /// Returns nil if the engine has no such image.
@@ -19,8 +19,11 @@ extension ImageStore {
         async throws(DockerFault) -> ManagerImage?
     {
         let name = question.name
-        let image = await withTimeout(Self.lookTimeout) { try? await engine.image(name.tagged) }
-        guard let image, ImageBuild.digest(in: image.id) != nil else { return nil }
+        let answer = await withTimeout(Self.lookTimeout) { () -> EngineImage?? in
+            .some(try? await engine.image(name.tagged))
+        }
+        guard let answer else { return .unknown }
+        guard let image = answer, ImageBuild.digest(in: image.id) != nil else { return nil }
         if !question.isLocal {
             if let digest = name.digest {
                 return image.digests.contains { $0.digest == digest } ? .pulled : .other

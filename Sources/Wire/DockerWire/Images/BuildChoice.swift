@@ -37,6 +37,8 @@ package enum ManagerImage: Hashable, Sendable {
     /// The spec has a digest, which is not this image's.
     case other
     case local(ImageBuild)
+    /// The engine is connected, and has not answered in time.
+    case unknown
 }
 
 /// Decides which local build a spec gets.
@@ -99,6 +101,22 @@ struct BuildChoice {
                     "this manager's own \(name.tagged) is another image than the registry's, which "
                         + "the tasks get; push it, or add the label \(ServiceLabel.image)=local"
                 ]
+        }
+        if call.node.image == .unknown {
+            let why =
+                "this manager's engine does not answer, so it cannot tell whether \(name.tagged) "
+                + "is a local build"
+            // Only a name that the service pulls already is safe to pull.
+            if policy == nil, let own = old?.spec.task.container, own.image == container.image,
+                own.build == nil
+            {
+                return [why + "; nodes go on pulling it"]
+            }
+            throw DockerFault(
+                503,
+                why
+                    + "; try again, use another manager, or add the label \(ServiceLabel.image)=pull"
+            )
         }
         var build = call.node.image == nil ? recorded(name, old) ?? given : nil
         if case .local(let own)? = call.node.image { build = own }
