@@ -16,6 +16,8 @@ private struct World: ~Copyable {
     var copies: [ImageCourier.Copy] = []
     /// Why a copy fails; nil lets it succeed.
     var failure: (ImageCourier.Copy) -> String? = { _ in nil }
+    /// The node whose copies end only when they are cancelled.
+    var hanging: NodeID?
 
     init() throws { swarm = try ModelSwarm.current() }
 
@@ -60,11 +62,12 @@ private struct World: ~Copyable {
             )
         case .copy(let copy):
             copies.append(copy)
+            if copy.target == hanging { return }
             let cause =
                 stocks[copy.source]?.contains(copy.build.digest) == true ? failure(copy) : "gone"
             if cause == nil { stocks[copy.target, default: []].insert(copy.build.digest) }
             courier.handle(.copied(copy, failure: cause), at: now)
-        case .cancel: break
+        case .cancel(let copy): courier.handle(.copied(copy, failure: "cancelled"), at: now)
         }
     }
 
@@ -117,6 +120,26 @@ struct CourierTests {
         world.failure = { _ in nil }
         world.run(seconds: 61)
         #expect(try world.holders("1") == 3 && world.obstacles[target] == [])
+    }
+
+    @Test("a slow copy goes on, and one that hangs is begun again")
+    func stalls() throws {
+        var world = try World()
+        let target = try world.swarm.id("b")
+        world.hanging = target
+        try world.deploy("1", on: "b")
+        for _ in 1...20 {
+            world.run(seconds: 299)
+            world.courier.handle(.progressed(world.copies[0]), at: world.now)
+        }
+        #expect(world.copies.count == 1)
+        world.run(seconds: 310)
+        #expect(world.obstacles[target]?.first?.hasSuffix("no progress for minutes") == true)
+        world.hanging = nil
+        world.run(seconds: 500)
+        #expect(world.copies.count { $0.target == target } == 2, "the second try has more time")
+        world.run(seconds: 100)
+        #expect(try world.holders("1") == 3)
     }
 
     @Test("a build that no node has is reported, and found when a node has it again")

@@ -49,6 +49,8 @@ package struct ImageCourier: ~Copyable, Engine {
         case state(ClusterState)
         /// The stock is nil if the node did not answer.
         case surveyed(NodeID, Stock?)
+        /// Bytes of a copy have passed.
+        case progressed(Copy)
         case copied(Copy, failure: String?)
     }
 
@@ -76,6 +78,9 @@ package struct ImageCourier: ~Copyable, Engine {
         /// The scheduler gets this time to place tasks, whose copies make a spare one needless.
         static let spareMilliseconds: UInt64 = 2_000
         static let retryMillisecondsMax: UInt64 = 60_000
+        /// A copy without progress ends after this. Engines are silent while they pack or unpack an
+        /// image, so each retry gets twice the time, up to 16 times as much.
+        static let stallMilliseconds: UInt64 = 300_000
     }
 
     /// What is known of a node.
@@ -102,6 +107,8 @@ package struct ImageCourier: ~Copyable, Engine {
     private var changedAt = Moment.zero
     private var holders: [NodeID: Holder] = [:]
     private var copies: [Copy] = []
+    /// When each copy counts as stalled; one that was ended for that has no entry.
+    private var deadlines: [Copy: Moment] = [:]
     private var retries: [ImageDemand.Need: Retry] = [:]
     private var due: Moment?
     private var outputs = Deque<Output>()
@@ -118,6 +125,7 @@ package struct ImageCourier: ~Copyable, Engine {
             holders[node]?.answeredAt = now
             holders[node]?.hasFailed = stock == nil
             holders[node]?.stock = stock
+        case .progressed(let copy): if deadlines[copy] != nil { extend(copy, at: now) }
         case .copied(let copy, let failure): finish(copy, failure, at: now)
         }
         wake(at: now)
@@ -126,6 +134,11 @@ package struct ImageCourier: ~Copyable, Engine {
     /// Begins the copies and surveys that are due.
     package mutating func wake(at now: Moment) {
         due = nil
+        for copy in copies {
+            guard let deadline = deadlines[copy], isDue(deadline, at: now) else { continue }
+            deadlines[copy] = nil
+            outputs.append(.cancel(copy))
+        }
         let missing = demand.needs.filter { need in
             !has(need.node, need.build)
                 && demand.nodes.contains { $0.id == need.node && $0.runs(need.build) }
@@ -198,7 +211,15 @@ package struct ImageCourier: ~Copyable, Engine {
             target: need.node
         )
         copies.append(copy)
+        extend(copy, at: now)
         outputs.append(.copy(copy))
+    }
+
+    private mutating func extend(_ copy: Copy, at now: Moment) {
+        let failures = UInt64(min(retries[copy.need]?.count ?? 0, 4))
+        let deadline = now.advanced(milliseconds: Rules.stallMilliseconds << failures)
+        deadlines[copy] = deadline
+        due = min(due ?? deadline, deadline)
     }
 
     private mutating func keepSpare(of build: ImageBuild, at now: Moment) {
@@ -215,6 +236,7 @@ package struct ImageCourier: ~Copyable, Engine {
 
     private mutating func finish(_ copy: Copy, _ failure: String?, at now: Moment) {
         copies.removeAll { $0 == copy }
+        let hasStalled = deadlines.removeValue(forKey: copy) == nil
         guard let failure else {
             retries[copy.need] = nil
             let digests = holders[copy.target]?.stock?.digests ?? []
@@ -231,7 +253,8 @@ package struct ImageCourier: ~Copyable, Engine {
         retry.count += 1
         retry.notBefore = now.advanced(milliseconds: pause)
         retry.cause =
-            "copying the image from \(copy.sourceName) failed, and is tried again: \(failure)"
+            "copying the image from \(copy.sourceName) failed, and is tried again: "
+            + (hasStalled ? "it has made no progress for minutes" : failure)
         retries[copy.need] = retry
         // The source may have lost the image.
         holders[copy.source]?.generation = -1

@@ -68,7 +68,7 @@ package final class ImageDelivery: Sendable {
                 let perform: @Sendable () async -> ImageCourier.Input
                 switch output {
                 case .survey(let node, let order): perform = { await self.survey(node, order) }
-                case .copy(let order): perform = { await self.copy(order) }
+                case .copy(let order): perform = { await self.copy(order, in: number) }
                 case .cancel(let copy):
                     term?.calls[.copy(copy)]?.cancel()
                     continue
@@ -104,9 +104,9 @@ package final class ImageDelivery: Sendable {
         )
     }
 
-    private func copy(_ copy: ImageCourier.Copy) async -> ImageCourier.Input {
+    private func copy(_ copy: ImageCourier.Copy, in number: Int) async -> ImageCourier.Input {
         do {
-            try await carry(copy)
+            try await carry(copy) { handle(.progressed(copy), in: number) }
             return .copied(copy, failure: nil)
         } catch {
             let cause = error is CancellationError ? "a node is not ready" : "\(error)"
@@ -121,7 +121,8 @@ package final class ImageDelivery: Sendable {
         return call
     }
 
-    private func carry(_ copy: ImageCourier.Copy) async throws {
+    /// Calls `progress` at most once a second, while bytes pass.
+    private func carry(_ copy: ImageCourier.Copy, progress: () -> Void) async throws {
         let source = try await call(copy.source, .send(build: "\(copy.build)"))
         let target = try await call(
             copy.target,
@@ -133,7 +134,13 @@ package final class ImageDelivery: Sendable {
             )
         )
         try await source.writeMessage(try await target.readMessage() as Int)
-        while let part = try await source.read() { try await target.write(part) }
+        var next = ContinuousClock.now
+        while let part = try await source.read() {
+            try await target.write(part)
+            if .now < next { continue }
+            next = .now + .seconds(1)
+            progress()
+        }
         target.finishBody()
         _ = try await target.readMessage() as Bool
     }
