@@ -16,14 +16,11 @@ extension Field {
              "dns":{"external":{"zone":"bench","listen":"127.0.0.1:\(place.port)","rateLimit":10000000}}}
             """
         )
-        let peer = try start(
+        return try start(
             "waggle",
             [NameServerBenchmarks.waggle, "daemon", "--config", configuration],
-            place
+            place,
+            probe: Self.node
         )
-        // The probe takes any reply, also a denial from before the node's address is in the state.
-        // `Run.zone` checks that the measured reply has the address.
-        Thread.sleep(forTimeInterval: 2)
-        return peer
     }
 }

@@ -148,9 +148,10 @@ final class Field {
         _ name: String,
         _ command: [String],
         _ place: Peer.Place,
-        on cpu: Processor = .servers
+        on cpu: Processor = .servers,
+        probe: Questions = Field.one
     ) throws -> Peer? {
-        let peer = try Peer.start(name, command, at: place, probe: Self.one, on: cpu)
+        let peer = try Peer.start(name, command, at: place, probe: probe, on: cpu)
         if let peer { peers.append(peer) }
         return peer
     }
