@@ -97,6 +97,22 @@ struct TLSTests {
         #expect(seen.server == End.Seen(isEnded: true, peer: second, read: text))
     }
 
+    @Test(
+        "Data that is encrypted into a buffer follows what it holds",
+        arguments: [0, 1, 16_384, 16_385, 300_000]
+    )
+    func appending(count: Int) throws {
+        let authority = try Issued.authority()
+        let server = try Self.context(authority, Issued.identity(authority))
+        var pair = Pair(try Self.context(authority, nil), server)
+        _ = pair.run()
+        let text = (0..<count).map { UInt8(truncatingIfNeeded: $0 % 251) }
+        var cipher: [UInt8] = []
+        for _ in 1...2 { try pair.client.session.send(text.span, into: &cipher) }
+        pair.server.receive(cipher)
+        #expect(pair.server.seen == End.Seen(read: text + text))
+    }
+
     @Test("A client without a certificate is accepted, and has no name")
     func anonymous() throws {
         let authority = try Issued.authority()

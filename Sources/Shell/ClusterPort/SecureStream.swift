@@ -181,7 +181,7 @@ final class SecureStream<Incoming: FrameMessage> {
     func send(_ frame: [UInt8]) {
         if isEnding { return }
         // A session that failed has told so before, and its stream is about to be closed.
-        try? session?.send(frame.span)
+        try? session?.send(frame.span, into: &outgoing)
         encrypted()
     }
 

@@ -83,7 +83,11 @@ package final class HTTPCall: Sendable {
     /// What has arrived of the body, or of the plain bytes, since the last call; nil at its
     /// end.
     package func next() async throws(HTTPClientError) -> [UInt8]? {
-        try await wait { $0.awaitParts() }?.reduce(into: []) { $0 += $1.readableBytesView }
+        guard let parts = try await wait({ $0.awaitParts() }) else { return nil }
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(parts.reduce(0) { $0 + $1.readableBytes })
+        for part in parts { bytes += part.readableBytesView }
+        return bytes
     }
 
     /// Gives `send` the rest of the body, or of the plain bytes, without copying it.

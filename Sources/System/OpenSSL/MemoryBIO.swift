@@ -33,9 +33,16 @@ struct MemoryBIO: ~Copyable {
 
     @unsafe
     static func take(from pointer: OpaquePointer) -> [UInt8] {
+        var bytes: [UInt8] = []
+        unsafe take(from: pointer, into: &bytes)
+        return bytes
+    }
+
+    @unsafe
+    static func take(from pointer: OpaquePointer, into bytes: inout [UInt8]) {
         let waiting = unsafe BIO_ctrl_pending(pointer)
-        if waiting == 0 { return [] }
-        return [UInt8](capacity: waiting) { span in
+        if waiting == 0 { return }
+        bytes.append(addingCapacity: waiting) { span in
             unsafe span.withUnsafeMutableBufferPointer { buffer, count in
                 _ = unsafe BIO_read_ex(pointer, buffer.baseAddress, waiting, &count)
             }

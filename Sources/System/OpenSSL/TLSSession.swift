@@ -118,6 +118,20 @@ package struct TLSSession: ~Copyable, @unchecked Sendable {
         throw .library(.last)
     }
 
+    /// Like `send` and `takeOutgoing`, but appends to `cipher`, and copies large data less often.
+    package mutating func send(_ plain: Span<UInt8>, into cipher: inout [UInt8]) throws(TLSFault) {
+        // A record adds 22 bytes.
+        if cipher.isEmpty { cipher.reserveCapacity(plain.count + plain.count / 512 + 64) }
+        // OpenSSL copies and wipes its buffer whenever it grows, so that gets one record at a time.
+        var rest = plain
+        while !rest.isEmpty {
+            try send(rest.extracting(first: Self.recordBytesMax))
+            unsafe MemoryBIO.take(from: outgoing, into: &cipher)
+            rest = rest.extracting(droppingFirst: Self.recordBytesMax)
+        }
+        shrinkOutgoing(after: plain.count)
+    }
+
     /// Closes the sending side.
     package mutating func end() {
         guard isOpen, fault == nil else { return }
@@ -128,11 +142,15 @@ package struct TLSSession: ~Copyable, @unchecked Sendable {
     /// Removes and returns the bytes to send to the peer; may be empty.
     package mutating func takeOutgoing() -> [UInt8] {
         let bytes = unsafe MemoryBIO.take(from: outgoing)
-        if isOpen, bytes.count > Self.keptBytesMax, let fresh = unsafe BIO_new(BIO_s_mem()) {
+        shrinkOutgoing(after: bytes.count)
+        return bytes
+    }
+
+    private mutating func shrinkOutgoing(after count: Int) {
+        if isOpen, count > Self.keptBytesMax, let fresh = unsafe BIO_new(BIO_s_mem()) {
             unsafe SSL_set0_wbio(pointer, fresh)
             unsafe outgoing = unsafe fresh
         }
-        return bytes
     }
 
     private mutating func shakeHands() throws(TLSFault) {
