@@ -113,7 +113,8 @@ package final class NodeDriver: Sendable {
             host: host,
             calls: calls,
             inbox: inbox,
-            logger: logger
+            logger: logger,
+            running: { [published] in published.value.parts }
         )
         _ = try PinnedThread(name: "waggle-node") { [published] in
             guard let poller = poller.withLock({ $0.take() }) else { return }

@@ -1,3 +1,4 @@
+import Agent
 import Base
 import ClusterPort
 import DockerWire
@@ -24,6 +25,8 @@ struct NodeSteps: Sendable {
     let calls: CallHandlers
     let inbox: Inbox<NodeDriver.Post>
     let logger: Logger
+    /// What runs at the moment of the call.
+    let running: @Sendable () -> NodeParts?
 
     private var folder: SwarmFolder { settings.folder }
 
@@ -225,7 +228,11 @@ struct NodeSteps: Sendable {
             changed: { inbox.post(.input(.managerChanged)) },
             wantLog: { inbox.post(.current(.session(.wantLog($0, $1, $2)))) },
             applied: ChangeLog(logger).note,
-            complain: { logger.warning("\($0)") }
+            complain: { logger.warning("\($0)") },
+            images: { node in
+                guard let parts = running(), parts.node.id == node else { return nil }
+                return parts.agent?.engine.map { ImageSource(parts.images, $0) }
+            }
         )
         let listen = member.listen ?? settings.listen ?? SwarmAddress.standardListener
         return try await onThread {

@@ -36,6 +36,8 @@ final class SwarmManager: Sendable {
         let applied: @Sendable (ClusterStore, _ isLeading: Bool) -> Void
         /// Tell the operator what is wrong.
         let complain: @Sendable (String) -> Void
+        /// The local builds of a node, if it is this one and its engine answers.
+        let images: @Sendable (NodeID) -> ImageSource?
     }
 
     /// Time for a leader to be there, in milliseconds; another one needs less.
@@ -127,7 +129,8 @@ final class SwarmManager: Sendable {
         late.set(raft)
         try leadership.start { [raft] entry, end in raft.propose(entry) { end(ProposalEnd($0)) } }
         let views = board.values()
-        Task { await ImageDelivery(port: port).run(views.map { $0.isLeading ? $0.state : nil }) }
+        let delivery = ImageDelivery(port: port, source: node.images)
+        Task { await delivery.run(views.map { $0.isLeading ? $0.state : nil }) }
     }
 
     /// What connections to other managers need.

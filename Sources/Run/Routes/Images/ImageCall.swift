@@ -53,20 +53,12 @@ struct ImageCall: Sendable {
     }
 
     private func send(_ build: ImageBuild) async throws {
-        guard let id = try await store.find(build, engine), let image = try await engine.image(id)
-        else { throw CallFailure.refused("it does not have the image any more") }
-        try await call.writeMessage(image.layers)
-        let count = max(0, try await call.readMessage() as Int)
-        var names = image.layers.map { ImageBuild.digest(in: $0) ?? $0 }
-        if count > 0, !engine.namesLayersByDigest {
-            names = try await engine.save(id, .scan).layers.map { $0 ?? "" }
-        }
-        // A layer may occur twice.
-        let known = Set(names.prefix(count)).subtracting(names.dropFirst(count) + [""])
-        try await engine.save(id, .filter { name in known.contains { name.contains($0) } }) {
+        try await ImageSource(store, engine).send(build) { layers in
+            try await call.writeMessage(layers)
+            return try await call.readMessage()
+        } to: {
             try await call.write($0)
         }
-        try await call.write(TarWriter.trailer)
         try await call.finishReply()
     }
 

@@ -24,10 +24,15 @@ package final class ImageDelivery: Sendable {
     }
 
     private let port: ManagerPort
+    private let source: @Sendable (NodeID) -> ImageSource?
     private let term = Mutex<Term?>(nil)
 
     /// Takes the port by which nodes are called.
-    package init(port: ManagerPort) { self.port = port }
+    ///
+    /// `source` answers for this manager's own node, whose builds then need no call.
+    package init(port: ManagerPort, source: @escaping @Sendable (NodeID) -> ImageSource?) {
+        (self.port, self.source) = (port, source)
+    }
 
     /// Runs until the states end; nil stands for a time in which this manager does not lead.
     package func run(_ states: some AsyncSequence<ClusterState?, Never>) async {
@@ -123,25 +128,39 @@ package final class ImageDelivery: Sendable {
 
     /// Calls `progress` at most once a second, while bytes pass.
     private func carry(_ copy: ImageCourier.Copy, progress: () -> Void) async throws {
-        let source = try await call(copy.source, .send(build: "\(copy.build)"))
-        let target = try await call(
-            copy.target,
-            .receive(
+        var (target, next) = (NodeCall?.none, ContinuousClock.now)
+        try await send(copy) { layers in
+            let order = ImageCall.Order.receive(
                 build: "\(copy.build)",
                 name: copy.name,
                 source: copy.sourceName,
-                layers: try await source.readMessage()
+                layers: layers
             )
-        )
-        try await source.writeMessage(try await target.readMessage() as Int)
-        var next = ContinuousClock.now
-        while let part = try await source.read() {
-            try await target.write(part)
-            if .now < next { continue }
+            let call = try await call(copy.target, order)
+            target = call
+            return try await call.readMessage()
+        } to: { part in
+            try await target?.write(part)
+            if .now < next { return }
             next = .now + .seconds(1)
             progress()
         }
+        guard let target else { throw CallFailure.refused("it has sent nothing") }
         target.finishBody()
         _ = try await target.readMessage() as Bool
+    }
+
+    /// `ImageSource.send` on the copy's source.
+    private func send(
+        _ copy: ImageCourier.Copy,
+        known: ([String]) async throws -> Int,
+        to write: ([UInt8]) async throws -> Void
+    ) async throws {
+        if let own = source(copy.source) {
+            return try await own.send(copy.build, known: known, to: write)
+        }
+        let call = try await call(copy.source, .send(build: "\(copy.build)"))
+        try await call.writeMessage(try await known(try await call.readMessage()))
+        while let part = try await call.read() { try await write(part) }
     }
 }
