@@ -103,6 +103,18 @@ check "and the old one goes on" answer unpushed 1
 in_engine umount "$work/1/engine/data/tmp"
 eventually "both copies are tried again" answer large
 
+build 1 rotten sound
+# Replaces a text in node1's image store: rot OLD NEW.
+# shellcheck disable=SC2016
+rot() { in_engine find "$work/1/engine/data" -path '*/www/v' -type f -exec sh -c 'if grep -qx "$1" "$0"; then echo "$2" > "$0"; fi' {} "$@" ';'; }
+rot sound spoil
+check "a build is damaged on its builder's disk" docker service create -d --name rotten --constraint node.hostname==node2 \
+    --stop-signal KILL --no-resolve-image rotten /bin/busybox httpd -f
+eventually "its task says that the copy has failed" prints 'failed, and is tried again: .*(integrity|checksum)' docker service ps --no-trunc rotten
+check "and its node has no such image" not prints rotten copies 2
+rot spoil sound
+eventually "the mended one arrives" prints '^sound$' docker exec rotten.1 cat /www/v
+
 # The builder is lost.
 build 3 worker one
 check "a service runs only on its builder" on 3 service create -d --name worker --constraint node.hostname==node3 \
