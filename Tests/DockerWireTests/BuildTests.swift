@@ -48,7 +48,8 @@ extension ModelSwarm {
 
 @Suite("Local builds")
 struct BuildTests {
-    private let web = serviceBody("web", image: "myapp:latest")
+    private static let stack = [JSONMember("Labels", ["com.docker.stack.namespace": "shop"])]
+    private let web = serviceBody("web", image: "myapp:latest", container: stack)
 
     private func builds(_ swarm: borrowing ModelSwarm) -> Set<ImageBuild?> {
         Set(swarm.live("web").map { $0.template.value.spec.container?.build })
@@ -111,6 +112,24 @@ struct BuildTests {
         #expect(builds(swarm) == [try testBuild("3")])
     }
 
+    @Test("outside a stack the labels stay the user's, and scaling keeps the build all the same")
+    func plain() throws {
+        var swarm = try deployed(serviceBody("web", image: "myapp:latest"))
+        for path in ["/services", "/services/web", "/tasks"] {
+            #expect(try !"\(swarm.send("GET", path).json ?? .null)".contains(ServiceLabel.build))
+        }
+        swarm.node.image = .local(try testBuild("2"))
+        try edit(&swarm, isUpdate: false) { _ in }
+        try edit(&swarm, isUpdate: false) { $0["Mode"]?["Replicated"]?["Replicas"] = 3 }
+        try edit(&swarm, isUpdate: false) { $0["Labels"] = ["team": "shop"] }
+        #expect(builds(swarm) == [try testBuild("1")] && swarm.live("web").count == 3)
+        let before = swarm.state
+        try edit(&swarm) { _ in }
+        #expect(builds(swarm) == [try testBuild("2")])
+        let plan = PlanReport(before: before, after: swarm.state, at: .zero).json(refused: [])
+        #expect("\(plan["changed"] ?? .null)".contains(try testBuild("2").digest))
+    }
+
     @Test("a service from before the upgrade switches at its next deploy, not when it is scaled")
     func existing() throws {
         var swarm = try ModelSwarm.current()
@@ -144,7 +163,7 @@ struct BuildTests {
     func hanging() throws {
         var swarm = try deployed()
         swarm.node.image = .pulled
-        let proxy = serviceBody("proxy", image: "nginx:1")
+        let proxy = serviceBody("proxy", image: "nginx:1", container: Self.stack)
         try swarm.deploy(proxy)
         swarm.node.image = .unknown
         #expect(try swarm.deploy(serviceBody("new", image: "other")).contains("try again"))
@@ -220,6 +239,7 @@ struct BuildTests {
             "web",
             image: "myapp",
             mode: ["Global": [:]],
+            container: Self.stack,
             others: [JSONMember("EndpointSpec", ports)]
         )
         var swarm = try deployed(body)

@@ -33,6 +33,7 @@ private struct World: ~Copyable {
             serviceBody(
                 "web",
                 mode: ["Global": [:]],
+                container: [JSONMember("Labels", ["com.docker.stack.namespace": "shop"])],
                 template: [JSONMember("Placement", placement)]
             )
         )

@@ -102,7 +102,8 @@ extension ClusterState {
                 file(kind, id: $0)
             }
         }
-        for label in [ServiceLabel.taskDevices, ServiceLabel.taskPorts] {
+        let build = spec.container?.showsBuild == false ? [ServiceLabel.build] : []
+        for label in [ServiceLabel.taskDevices, ServiceLabel.taskPorts] + build {
             guard var container = spec.container, container.labels[label] != nil else { continue }
             container.labels[label] = nil
             spec.runtime = .container(container)

@@ -41,6 +41,13 @@ package enum ManagerImage: Hashable, Sendable {
     case unknown
 }
 
+extension ContainerSpec {
+    /// Whether the API shows the build among the labels, which programs compare with their own.
+    ///
+    /// A stack needs it: only by that label does `docker service scale` differ from a deploy.
+    var showsBuild: Bool { labels["com.docker.stack.namespace"] != nil }
+}
+
 /// Decides which local build a spec gets.
 struct BuildChoice {
     let call: DockerCall
@@ -48,13 +55,14 @@ struct BuildChoice {
     /// Only `docker service update` sends this parameter.
     private var isUpdateCommand: Bool { call.request.parameter("registryAuthFrom") != nil }
 
-    /// Whether the client has changed a spec that it read; a deploy sends one without the build.
+    /// Whether the client has changed a spec that it read; a stack's deploy sends one without the build.
     private func isEdit(_ spec: ServiceSpec, of old: ServiceSpec) -> Bool {
         guard spec.task.container?.image == old.task.container?.image,
             spec.annotations.labels[ServiceLabel.image]
                 == old.annotations.labels[ServiceLabel.image]
         else { return false }
-        return isUpdateCommand || spec.task.container?.build != nil
+        return isUpdateCommand || spec.task.container?.showsBuild == false
+            || spec.task.container?.build != nil
             || old.task.container?.build == nil && spec.mode != old.mode
     }
 

@@ -79,6 +79,10 @@ package struct PlanReport {
         }
         for service in state.allServices where service.isShown {
             var spec = state.shown(service.spec).withDefaults
+            if var container = spec.task.container {
+                container.build = service.spec.task.container?.build
+                spec.task.runtime = .container(container)
+            }
             func name(_ target: String) -> String {
                 NetworkID(target).flatMap { state.network($0) }?.spec.annotations.name ?? target
             }
