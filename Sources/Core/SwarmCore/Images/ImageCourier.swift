@@ -78,8 +78,10 @@ package struct ImageCourier: ~Copyable, Engine {
         /// The scheduler gets this time to place tasks, whose copies make a spare one needless.
         static let spareMilliseconds: UInt64 = 2_000
         static let retryMillisecondsMax: UInt64 = 60_000
-        /// A copy without progress ends after this. Engines are silent while they pack or unpack an
-        /// image, so each retry gets twice the time, up to 16 times as much.
+        /// A copy without progress ends after this.
+        ///
+        /// Engines are silent while they pack or unpack an image, so each retry gets twice the
+        /// time, up to 16 times as much.
         static let stallMilliseconds: UInt64 = 300_000
     }
 
