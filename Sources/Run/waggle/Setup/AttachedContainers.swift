@@ -6,6 +6,9 @@ import LinuxSystem
 ///
 /// A file beside the parked directory lists them until they are connected again.
 struct AttachedContainers {
+    /// How long the first manager may take to create a network.
+    private static let patience = Duration.seconds(60)
+
     private let path: String
 
     init(beside directory: DockerSwarmDirectory) { path = directory.parkedPath + ".json" }
@@ -50,7 +53,8 @@ struct AttachedContainers {
             } catch {
                 left.append(container)
                 Console.complain(
-                    "container \(name): \(SetupCommand.reason(error)); create it again"
+                    "container \(name): \(SetupCommand.reason(error)); "
+                        + "run the command again, or create the container again"
                 )
             }
         }
@@ -76,20 +80,31 @@ struct AttachedContainers {
             for api in [engine, waggle] {
                 _ = try? await api.docker("POST", ["networks", network.key, "disconnect"], body)
             }
-            // The first manager may still be creating the network.
-            let limit = ContinuousClock.now + .seconds(60)
-            while true {
-                do {
-                    try await waggle.docker("POST", ["networks", network.key, "connect"], body)
-                    break
-                } catch let failure as CommandFailure
-                    where failure.why.contains("not found") && .now < limit
-                {
-                    // The first manager may not have created the network yet.
-                    try await Task.sleep(for: .milliseconds(500))
-                }
+            try await waitingForNetworks {
+                try await waggle.docker("POST", ["networks", network.key, "connect"], body)
             }
         }
-        try await waggle.docker("POST", ["containers", id, "restart"])
+        // A worker asks the managers for a network only when the container starts.
+        try await waitingForNetworks {
+            try await waggle.docker("POST", ["containers", id, "restart"])
+        }
+    }
+
+    /// Repeats a request while it lacks a network: nodes join before the first manager creates those.
+    private func waitingForNetworks(_ request: () async throws -> Void) async throws {
+        let limit = ContinuousClock.now + Self.patience
+        var isFirst = true
+        while true {
+            do {
+                return try await request()
+            } catch let failure as CommandFailure
+                where failure.why.hasSuffix("not found") && .now < limit
+            {
+                if isFirst { SetupCommand.say("Waiting for the import: \(failure.why).") }
+                isFirst = false
+                // A worker gets no event for a new network.
+                try await Task.sleep(for: .milliseconds(500))
+            }
+        }
     }
 }

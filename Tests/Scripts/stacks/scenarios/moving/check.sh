@@ -2,6 +2,7 @@
 # Three dockerds move from their own swarm to Waggle, go back, and move again with interruptions.
 #
 # With DOCKERD=system they are the machine's own dockerd; otherwise the current one, and their swarm is locked.
+# With ROLE=manager all three are managers.
 # shellcheck disable=SC2016 # The containers expand the variables of their commands.
 declare waggle work
 declare -a engines inits
@@ -53,7 +54,9 @@ echo "{\"auths\": {\"192.0.2.254:5000\": {\"auth\": \"$password\"}}}" > "$work/c
 check "Docker's swarm is created" docker swarm init --advertise-addr 192.0.2.1 $lock --task-history-limit 3 \
     --default-addr-pool 10.44.0.0/16
 [ -z "$lock" ] || docker swarm unlock-key -q > "$work/unlock"
-for n in 2 3; do check "node$n joins" inside "$n" docker swarm join --token "$(docker swarm join-token -q worker)" 192.0.2.1:2377; done
+for n in 2 3; do
+    check "node$n joins" inside "$n" docker swarm join --token "$(docker swarm join-token -q "${ROLE:-worker}")" 192.0.2.1:2377
+done
 head -c 3000 /dev/urandom > "$work/secret"
 head -c 32 /dev/urandom > "$work/key"
 docker secret create early "$work/secret" > /dev/null
@@ -95,8 +98,10 @@ before=$(rows; places files zoned fixed)
 port=$(docker service inspect -f '{{(index .Endpoint.Ports 0).PublishedPort}}' chosen)
 specs() { docker service inspect -f '{{json .Spec.TaskTemplate.Placement.Constraints}} {{.Spec.Labels}}' db shard files zoned fixed; }
 specs_before=$(specs)
+voters() { docker node ls --format '{{.Hostname}} {{.ManagerStatus}}' | grep -E 'Leader|Reachable' | cut -d' ' -f1 | xargs; }
+voters_before=$(voters)
 
-# Saves the swarm to a file of this name, and puts the workers' token into another.
+# Saves the swarm to a file of this name, and puts the other nodes' token into another.
 save() {
     check "the swarm is saved" inside 1 waggle import save "$work/$1" --key-file "$work/key"
     grep -o 'SWMTKN-[^ ]*' "$work/output" | sort -u > "$work/token"
@@ -134,12 +139,14 @@ engines+=($!)
 sleep 0.5
 check "node1 imports the swarm" inside 1 "${import[@]}"
 check "the others have joined" have_joined
+check "node2 has connected its container" prints 'container tool: connected' cat "$work/2/setup"
 has_moved
 kill "$asking"
 unset 'engines[-1]'
 echo "figure: requests failed for $(awk 'NR > 1 && $1 - last > most { most = $1 - last } { last = $1 } END { printf "%.1f", most }' "$work/answers") s of the cut-over"
 
 check "Waggle answers" prints Waggle docker version
+eventually "the same nodes are managers" prints "^$voters_before\$" voters
 check "no spec has changed" diff <(echo "$specs_before") <(specs)
 read -r task node < <(places db)
 check "a binary secret is the same" cmp "$work/secret" <(in_task "$task" "$node" cat /run/secrets/early)
@@ -182,6 +189,8 @@ check "it has its secret" cmp "$work/secret" <(in_task "$task" "$node" cat /run/
 # Docker may have put them on other nodes.
 places db shard | while read -r task node; do in_task "$task" "$node" sh -c "echo $task > /data/row"; done
 before=$(rows; places files zoned fixed)
+docker network create -d overlay --attachable spare > /dev/null
+check "a container is attached on node3" inside 3 docker run -d --stop-signal KILL --name early --network spare box httpd -f -h /bin
 rm "$work/swarm"
 save swarm
 start_joining 2
@@ -189,6 +198,13 @@ check "the import is killed before it parks" not inside 1 env INTERRUPT=reset-fa
 check "and again after it" not inside 1 env INTERRUPT=enable "${import[@]}"
 check "it continues" inside 1 "${import[@]}"
 check "node3's join is killed" not inside 3 env INTERRUPT='start docker.socket' "${join[@]}"
-check "it continues, with the token from its input" inside 3 waggle setup --yes --join - 192.0.2.1:2377 < "$work/token"
-check "node2 has joined" have_joined
+# As for a node that joins before the import has come to the networks.
+check "a network is missing" docker network rm spare
+inside 3 waggle setup --yes --join - 192.0.2.1:2377 < "$work/token" &> "$work/3/setup" &
+joining+=($!)
+eventually "the join continues with the token from its input, and misses the network" grep 'spare not found' "$work/3/setup"
+check "the import creates it" prints 'network spare: created' inside 1 "${import[@]}"
+check "the others have joined" have_joined
 has_moved
+check "the container runs" prints true inside 3 docker inspect -f '{{.State.Running}}' early
+eventually "it answers on that network" docker run --rm --network spare box busybox timeout 3 wget -qO /dev/null early/busybox
