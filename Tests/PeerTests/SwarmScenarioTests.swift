@@ -39,10 +39,10 @@ struct SwarmScenarioTests {
 
     @Test(
         "three nodes move from Docker's swarm with their secrets and data, and back",
-        arguments: ["current", "system"]
+        arguments: [("current", "worker"), ("system", "manager")]
     )
-    func moving(dockerd: String) async throws {
-        try await run("moving", environment: ["DOCKERD": dockerd])
+    func moving(dockerd: String, role: String) async throws {
+        try await run("moving", environment: ["DOCKERD": dockerd, "ROLE": role])
     }
 
     @Test("the engine's settings hold, and a node with an old nft runs what it can")

@@ -13,13 +13,10 @@ struct AttachedContainers {
 
     init(beside directory: DockerSwarmDirectory) { path = directory.parkedPath + ".json" }
 
-    func remember(in engine: LocalDockerd) async throws {
+    /// `local`: the names of the networks that dockerd keeps.
+    func remember(in engine: LocalDockerd, besides local: [String]) async throws {
         // dockerd may have stopped them in an interrupted run.
         if Console.exists(path), !SetupPlan.files.isEmpty { return }
-        let networks = try await engine.api.docker("GET", ["networks"]).list
-        let local = networks.filter { $0["Scope"] != "swarm" }.compactMap {
-            $0["Name"]?.stringValue
-        }
         var all: [JSONValue] = []
         for listed in try await engine.api.docker("GET", ["containers", "json"]).list
         where listed["Labels"]?["com.docker.swarm.task.id"] == nil {

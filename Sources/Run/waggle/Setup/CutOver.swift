@@ -145,8 +145,7 @@ struct CutOver {
             return await finish()
         }
         try await confirm(["join the swarm at \(manager)"])
-        if engine?.isInSwarm == true { try await wait(for: manager, token, untilDockerStops: true) }
-        try await prepareMachine()
+        try await prepareMachine { try await wait(for: manager, token, untilDockerStops: true) }
         try await wait(for: manager, token, untilDockerStops: false)
         var body = addresses
         (body["RemoteAddrs"], body["JoinToken"]) = ([.string(manager)], .string("\(token)"))
@@ -206,10 +205,14 @@ struct CutOver {
         try await command.confirm(plan, then: steps)
     }
 
-    private func prepareMachine() async throws {
+    /// `waiting` returns when a node of Docker's swarm may stop its tasks.
+    private func prepareMachine(after waiting: () async throws -> Void = {}) async throws {
         if plan.steps.isEmpty { return }
         if let engine, engine.isInSwarm, let directory {
-            try await AttachedContainers(beside: directory).remember(in: engine)
+            // Before the wait, while Docker's swarm still has its leader.
+            let local = try await engine.localNetworks()
+            try await waiting()
+            try await AttachedContainers(beside: directory).remember(in: engine, besides: local)
         }
         // Waggle has run no task yet, so a failed step may unpark.
         try await command.run(plan, unparking: directory?.isInUse == true ? directory : nil)

@@ -22,6 +22,12 @@ struct LocalDockerd {
     var isInSwarm: Bool { !["", "inactive"].contains(info["Swarm"]?["LocalNodeState"] ?? "") }
     var isManager: Bool { info["Swarm"]?["ControlAvailable"] == true }
 
+    /// The names of its networks outside the swarm; a manager without a leader answers late.
+    func localNetworks() async throws -> [String] {
+        try await api.docker("GET", ["networks"]).list
+            .filter { $0["Scope"] != "swarm" }.compactMap { $0["Name"]?.stringValue }
+    }
+
     /// Its directory `swarm`; also while it is stopped in the middle of a setup.
     static func swarmDirectory(of engine: LocalDockerd?) -> DockerSwarmDirectory? {
         engine.map { DockerSwarmDirectory(info: $0.info) }
