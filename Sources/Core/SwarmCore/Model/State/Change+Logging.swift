@@ -53,6 +53,8 @@ extension Change {
                 return old.move != nil && new.move == nil
                     ? (true, "volume move cancelled", details) : nil
             }
+            // The node of an imported home has joined: the same machine, under its new id.
+            if state.node(new.place.node)?.formerID == old.place.node { return nil }
             let isCopied = new.others.last?.kind == .outdated
             details[isCopied ? "outdated" : "earlier"] = old.place.hostname
             return (!isCopied, isCopied ? "volumes moved" : "task moved without its data", details)

@@ -121,6 +121,7 @@ has_moved() {
     eventually "every node answers from the database" answers
     eventually "all tasks run" runs 10 db shard files front zoned fixed
     check "each task is where it was, with its data" diff <(echo "$before") <(rows; places files zoned fixed)
+    check "the log reports no loss of data" not grep 'without its data' "$work"/?/log
     check "no job has run again" prints '^6$' grep -c once "$work/runs/all"
 }
 
