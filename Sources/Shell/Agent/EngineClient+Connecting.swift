@@ -1,6 +1,6 @@
 package import HTTPClient
 import JSONWire
-import SwarmCore
+package import SwarmCore
 
 extension EngineClient {
     /// Asks an engine who it is.
@@ -116,7 +116,7 @@ extension EngineClient {
         resources.memoryBytes = Int64(clamping: info["MemTotal"]?.intValue ?? 0)
         resources.generic = (info["GenericResources"]?.arrayValue ?? []).compactMap { resource($0) }
         description.resources = resources
-        var engine = NodeDescription.Engine()
+        var engine = baseDescription
         engine.version = info["ServerVersion"]?.stringValue ?? ""
         for label in info["Labels"]?.arrayValue ?? [] {
             let parts = (label.stringValue ?? "").split(separator: "=", maxSplits: 1)
@@ -124,9 +124,6 @@ extension EngineClient {
                 engine.labels[String(key)] = parts.dropFirst().first.map { String($0) } ?? ""
             }
         }
-        // The node connects these networks itself, whatever the engine has. Earlier versions do
-        // not name `host`, and get no tasks on it.
-        engine.plugins = [plugin("Network", "host"), plugin("Network", "overlay")]
         for kind in ["Log", "Volume"] {
             let names = info["Plugins"]?[kind]?.arrayValue ?? []
             engine.plugins += names.compactMap(\.stringValue).map { plugin(kind, $0) }
@@ -146,6 +143,15 @@ extension EngineClient {
             let kind = counted["Kind"]?.stringValue, let value = counted["Value"]?.intValue
         else { return nil }
         return .discrete(kind: kind, value: Int64(value))
+    }
+
+    /// What is true of every engine, also before it has answered.
+    package static var baseDescription: NodeDescription.Engine {
+        var engine = NodeDescription.Engine()
+        // The node connects these networks itself, whatever the engine has. Earlier versions do
+        // not name `host`, and get no tasks on it.
+        engine.plugins = [plugin("Network", "host"), plugin("Network", "overlay")]
+        return engine
     }
 
     private static func plugin(_ kind: String, _ name: String) -> NodeDescription.Plugin {

@@ -85,6 +85,9 @@ final class NodeParts: Sendable {
         var known = NodeDescription()
         known.hostname = machine.name
         known.platform = machine.platform
+        // Otherwise a new node counts as an old Waggle until its engine answers.
+        known.engine = EngineClient.baseDescription
+        known.level = .current
         var facts = NodeFacts(machine: known)
         facts.whole = agent == nil ? machine.description : agent?.status.description
         if var whole = facts.whole {

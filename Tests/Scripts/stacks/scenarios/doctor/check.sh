@@ -198,6 +198,13 @@ check "and joins again" on 2 swarm join --token "$(docker swarm join-token -q wo
 spares_firewall "a node that is starting has no closed port"
 fault "its old record is named" node2:node
 repair
+check "node2 leaves once more" on 2 swarm leave
+eventually "its record is removed" docker node rm node2
+echo stop >> "$work/2/orders"
+eventually "its engine has stopped" not on 2 ps
+check "it joins without an engine" on 2 swarm join --token "$(docker swarm join-token -q worker)" 192.0.2.1:2377
+fault "the engine is named, and not the version of Waggle" node2:engine
+repair
 kill_daemon 2
 fault "a daemon does not run" node2:node
 repair
