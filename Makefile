@@ -99,7 +99,7 @@ test-release: ## tests of the optimised executable and its package: counts, floo
 
 test-machine: deb ## install the package on Debian 13 guests and run SCENARIOS there; as root
 	@.ci/install machine
-	@.ci/tools
+	@.ci/tools machine
 	@Tests/Scripts/machine/run .build-deb/waggle_*.deb $(SCENARIOS)
 
 test-stacks: build ## run Traefik, nginx, etcd, dnsmasq, Prometheus, PostgreSQL, Compose, docker-py's tests and a browser on two nodes; as root

@@ -29,16 +29,18 @@ make_network() {
 
 # Powers guests on, with the disks that they had, and waits until they have booted.
 boot() {
-    local n masks
+    local n masks tuning
     # These take minutes under emulation; dockerd loads its own AppArmor profile.
-    masks=$(printf ' systemd.mask=%s.service' apparmor modprobe@{drm,efi_pstore,configfs,fuse})
+    masks=$(printf ' systemd.mask=%s.service' apparmor user@ modprobe@{drm,efi_pstore,configfs,fuse})
+    # Hardening and self-tests that only cost time here.
+    tuning='mitigations=off norandmaps init_on_alloc=0 cryptomgr.notests'
     # The kernel must not use cmpxchg16b: it has crashed right after that instruction under QEMU 7.2.
     for n; do
         [ -e "$work/node$n.qcow2" ] || qemu-img create -q -f qcow2 -F raw -b "$image/disk.raw" "$work/node$n.qcow2"
-        client qemu-system-x86_64 -accel tcg -cpu Westmere -smp 1 -m 2048 -nodefaults -display none \
+        client "$root/.build-tools/bin/qemu-system-x86_64" -accel tcg -cpu Westmere -smp 1 -m 2048 -nodefaults -display none \
             -daemonize -pidfile "$work/node$n.pid" -serial "file:$work/node$n.log" \
             -kernel "$image/vmlinuz" -initrd "$image/initrd.img" \
-            -append "root=/dev/vda rw console=ttyS0 quiet mitigations=off clearcpuid=cx16 net.ifnames=0 systemd.hostname=node$n$masks" \
+            -append "root=/dev/vda rw console=ttyS0 quiet $tuning clearcpuid=cx16 net.ifnames=0 systemd.hostname=node$n$masks" \
             -drive "file=$work/node$n.qcow2,if=virtio" -device virtio-rng-pci \
             -virtfs "local,path=$work/share,mount_tag=share,security_model=none,readonly=on" \
             -netdev "tap,id=lan,ifname=tap$n,script=no,downscript=no" \
