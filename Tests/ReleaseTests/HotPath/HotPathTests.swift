@@ -36,16 +36,26 @@ struct HotPathTests {
         }
     }
 
-    @Test("the zone for clients outside allocates nothing, also above its rate limit")
+    @Test(
+        "the zone for clients outside allocates nothing, also above its rate limit",
+        Requirement.namespaces
+    )
     func zone() async throws {
-        try await Probe.with(asksZone: true) { probe in
-            let asked: [(String, UInt16, Bool)] = [
-                ("hot", 6, true), ("_80._tcp.web.hot", 33, true), ("other", 1, false),
-            ]
-            for one in asked { try probe.ask(Self.message(one), times: 50) }
-            let before = try probe.allocations()
-            for one in asked + asked { try probe.ask(Self.message(one), times: 250) }
-            #expect(try probe.allocations() == before)
+        // An address, name servers with their addresses, the SOA, a denial and a refusal.
+        let asked: [(String, UInt16, Bool)] = [
+            ("n1.node.hot", 1, false), ("hot", 2, true), ("hot", 6, true),
+            ("_80._tcp.web.hot", 33, true), ("other", 1, false),
+        ]
+        try await withNamespace { space in
+            try await Probe.with(zoneIn: space) { probe in
+                for one in asked { try probe.ask(Self.message(one), times: 50) }
+                let before = try probe.allocations()
+                // The first round stays below the limit of 1,000 replies per second.
+                for count in [100, 500] {
+                    for one in asked { try probe.ask(Self.message(one), times: count) }
+                }
+                #expect(try probe.allocations() == before)
+            }
         }
     }
 

@@ -14,11 +14,11 @@ struct Probe: ~Copyable {
     ///
     /// `watchesEveryQuestion` samples every query by name and for the query log, whose lines the
     /// log level suppresses. `upstream` is the loopback port of an upstream for other names.
-    /// `asksZone` sends the queries to a manager's zone `hot`.
+    /// With `zoneIn`, the queries go to the zone `hot` of a manager in that namespace.
     static func with(
         watchesEveryQuestion: Bool = false,
         upstream: UInt16? = nil,
-        asksZone: Bool = false,
+        zoneIn space: Namespace? = nil,
         _ body: (borrowing Probe) throws -> Void
     ) async throws {
         guard let interposer = Executable.beside("libCMallocCount.so") else {
@@ -29,28 +29,32 @@ struct Probe: ~Copyable {
         let counts = folder.file("counts")
         let zone = try folder.write("static.zone", "near.hot. 5 IN CNAME web.hot.\n")
         let metrics = "127.0.0.1:\(try FreePort.next())"
-        let outside = "127.77.9.1:\(try FreePort.next())"
+        // The zone never shows a loopback address.
+        try await space?.address("192.0.2.1/24")
+        let outside = "192.0.2.1:53"
         let manager = """
-            {"engine": null, "cluster": {"init": true, "listen": "127.77.9.1:2377", "advertise": "127.77.9.1"},
-             "dns": {"external": {"zone": "hot", "listen": "\(outside)"}}}
+            {"engine": null, "cluster": {"init": true, "listen": "192.0.2.1:2377", "advertise": "192.0.2.1"},
+             "dns": {"external": {"zone": "hot"}}}
             """
         let start = Node.Start(
-            configuration: asksZone ? manager : configuration(zone: zone, upstream: upstream),
+            configuration: space != nil ? manager : configuration(zone: zone, upstream: upstream),
             environment: [
                 "LD_PRELOAD": interposer, "MALLOC_COUNT_FILE": counts,
                 "WAGGLE_LOG_LEVEL": "warning", "WAGGLE_METRICS_LISTEN": metrics,
                 "WAGGLE_METRICS_NAME_SAMPLE": watchesEveryQuestion ? "1" : "16",
                 "WAGGLE_LOG_QUERIES": watchesEveryQuestion ? "1" : "0",
             ],
-            withoutUpstreams: true
+            withoutUpstreams: true,
+            prefix: space?.inside ?? []
         )
         try await withNode(start) { node in
-            if asksZone {
-                _ = try await eventually {
-                    try await node.waggle("explain web.hot").status == 0
-                }
+            if let space {
+                var client = try Client(outside)
+                client.namespace = space.path
+                let isListed = try await eventually { try await client.resolves("n1.node.hot") }
+                if !isListed { throw HarnessError("the zone does not list its manager") }
             }
-            guard let place = asksZone ? outside : try await node.places()["hot"],
+            guard let place = space != nil ? outside : try await node.places()["hot"],
                 let server = SocketEndpoint(place),
                 let metrics = SocketEndpoint(metrics)
             else { throw HarnessError("the sandbox has no address") }
@@ -58,10 +62,21 @@ struct Probe: ~Copyable {
                 process: try node.process,
                 counts: URL(filePath: counts),
                 metrics: metrics,
-                socket: try Sockets.datagram(connectedTo: server)
+                socket: try connect(to: server, in: space)
             )
             try body(probe)
         }
+    }
+
+    private static func connect(
+        to server: SocketEndpoint,
+        in space: Namespace?
+    ) throws -> Descriptor {
+        guard let space else { return try Sockets.datagram(connectedTo: server) }
+        let raw = try NetworkNamespace.inside(path: space.path) { () throws(SystemError) in
+            try Sockets.datagram(connectedTo: server).release()
+        }
+        return Descriptor(owning: raw)
     }
 
     /// Sends a message `count` times and reads as many replies, in small bursts, so that no buffer
