@@ -2,7 +2,7 @@
 # Three dockerds move from their own swarm to Waggle, go back, and move again with interruptions.
 #
 # With DOCKERD=system they are the machine's own dockerd; otherwise the current one, and their swarm is locked.
-# With ROLE=manager all three are managers.
+# With ROLE=manager all three are managers; that needs DOCKERD=system, because only node1 is unlocked.
 # shellcheck disable=SC2016 # The containers expand the variables of their commands.
 declare waggle work
 declare -a engines inits
