@@ -24,6 +24,15 @@ struct DocumentTests {
         #expect(strangers == [])
     }
 
+    @Test("no command installs another package with Waggle's, which could replace the engine")
+    func installation() {
+        let pages = Repository.sources.filter { $0.key.hasSuffix(".md") }.values
+        let commands = pages.flatMap { $0.split(separator: "\n") }
+            .filter { $0.hasPrefix("    apt") && $0.contains(".deb") }
+        #expect(commands.count >= 2)
+        for command in commands { #expect(command.split(separator: " ").count == 3, "\(command)") }
+    }
+
     @Test("every table has one separator row")
     func tables() {
         let pages = Repository.sources.filter { $0.key.hasSuffix(".md") }
