@@ -145,6 +145,25 @@ struct HTTPClientTests {
         }
     }
 
+    @Test(
+        "a reply before the end of an upload outlasts the failed write",
+        arguments: [false, true]
+    )
+    func refusedUpload(isRaw: Bool) async throws {
+        let answer = "HTTP/1.1 413 Too Large\r\nContent-Length: 2\r\n\r\nno"
+        try await ScriptedServer.run(.refusal(answer)) { server in
+            let client = HTTPClient(socketPath: server.path)
+            let request = HTTPRequest("PUT", "/archive", body: .streamed(length: nil))
+            let call = try await isRaw ? client.connectRaw() : client.begin(request)
+            if isRaw { try await call.write(Array("PUT /archive HTTP/1.1\r\n\r\n".utf8)) }
+            await #expect(throws: HTTPClientError.self) {
+                for _ in 0..<1_000 { try await call.write([UInt8](repeating: 1, count: 1 << 16)) }
+            }
+            let text = try await read(call, isRaw ? answer.utf8.count : 2)
+            #expect(text == (isRaw ? answer : "no"))
+        }
+    }
+
     @Test("a server that never answers is given up after the timeout")
     func timeout() async throws {
         try await ScriptedServer.run(.nothing) { server in

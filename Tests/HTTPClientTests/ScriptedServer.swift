@@ -16,6 +16,8 @@ final class ScriptedServer: Sendable {
         /// Sends this and then everything back that arrives; closes when the client has.
         case echo(String)
         case nothing
+        /// Sends this and takes no more input, so that the client's next write fails.
+        case refusal(String)
         /// Sends a body of so many bytes at once.
         case flood(Int)
     }
@@ -106,6 +108,9 @@ final class ScriptedServer: Sendable {
                 if closes { context.close(promise: nil) }
             case .echo(let text): send(text, context)
             case .nothing: break
+            case .refusal(let text):
+                send(text, context)
+                context.close(mode: .input, promise: nil)
             case .flood(let count):
                 send("HTTP/1.1 200 OK\r\nContent-Length: \(count)\r\n\r\n", context)
                 let body = ByteBuffer(repeating: 0x78, count: count)

@@ -19,6 +19,8 @@ package final class HTTPCall: Sendable {
         self.channel = channel
         isRaw = true
         inbox = try await Self.inbox(of: channel) { try $0.handler(type: BytesHandler.self).inbox }
+        // Before the first write, as for a request.
+        channel.read()
     }
 
     init(_ channel: any Channel, _ request: HTTPRequest) async throws(HTTPClientError) {
@@ -26,8 +28,10 @@ package final class HTTPCall: Sendable {
         isRaw = false
         inbox = try await Self.inbox(of: channel) { try $0.handler(type: ReplyHandler.self).inbox }
         let head = Self.head(of: request)
-        // A server that refuses a body closes the connection early, and its reply still counts.
         channel.write(HTTPClientRequestPart.head(head), promise: nil)
+        // A server that refuses a body replies and closes the connection. When the next write
+        // fails, NIO drops that reply unless a read is pending.
+        channel.read()
         if case .whole(let bytes) = request.body {
             if !bytes.isEmpty {
                 let part = HTTPClientRequestPart.body(.byteBuffer(ByteBuffer(bytes: bytes)))
