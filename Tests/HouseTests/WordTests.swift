@@ -10,6 +10,14 @@ struct WordTests {
         #expect(WordCheck.machinePaths(in: Repository.sources) == [])
     }
 
+    @Test("no engine label is named outside the table that hides them")
+    func engineLabels() {
+        let files = Repository.sources.filter {
+            $0.key.hasPrefix("Sources/") && $0.value.firstRange(of: "engine?.labels[\"") != nil
+        }
+        #expect(files.keys.sorted() == [], "add the key to InternalLabel")
+    }
+
     @Test(
         "a marker of unfinished work is found",
         arguments: ["// TODO later", "/* FIXME: x */", "// XXX", #"let a = "TODO""#]

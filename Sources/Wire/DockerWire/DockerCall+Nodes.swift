@@ -70,7 +70,7 @@ extension DockerCall {
             let role = Names.role.name(node.spec.desiredRole)
             guard filters.admits("id", { node.id.description.hasPrefix($0) }),
                 filters.admits("name", { node.hostname.hasPrefix($0) }),
-                filters.admits(labels: node.description?.engine?.labels ?? Labels()),
+                filters.admits(labels: node.description?.engineLabels ?? Labels()),
                 filters.admits(labels: node.spec.annotations.labels, key: "node.label"),
                 filters.admits("role", { role == $0.lowercased() }),
                 filters.admits("membership", { membership == $0.lowercased() })

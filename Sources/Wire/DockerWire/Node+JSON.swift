@@ -53,11 +53,7 @@ extension NodeDescription {
         out.add("Resources", amounts.value)
         var program = ObjectWriter()
         program.add(ifAny: "EngineVersion", engine?.version ?? "")
-        var healthy = self
-        (healthy.problem, healthy.wireGuard, healthy.wireGuardProblem) = (nil, nil, nil)
-        (healthy.dataPathAddress, healthy.brokenPaths) = (nil, [])
-        healthy.engine?.labels[Self.levelLabel] = nil
-        program.add(ifAny: "Labels", healthy.engine?.labels.jsonIfAny)
+        program.add(ifAny: "Labels", engineLabels.jsonIfAny)
         program.add(
             ifAny: "Plugins",
             (engine?.plugins ?? []).map { (plugin) -> JSONValue in

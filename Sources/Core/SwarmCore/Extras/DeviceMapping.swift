@@ -41,9 +41,9 @@ extension ContainerSpec {
 extension NodeDescription {
     /// The devices that the node has and allows.
     package var devices: [String] {
-        get { engine?.labels[ServiceLabel.devices]?.split(separator: " ").map { String($0) } ?? [] }
+        get { self[.devices]?.split(separator: " ").map { String($0) } ?? [] }
         set {
-            engine?.labels[ServiceLabel.devices] =
+            self[.devices] =
                 newValue.isEmpty ? nil : newValue.joined(separator: " ")
         }
     }

@@ -5,11 +5,11 @@ extension NodeDescription {
     /// The node's addresses at which published ports answer, without loopback.
     package var publishedAddresses: [IPAddress] {
         get {
-            engine?.labels["waggle.published"]?.split(separator: " ").compactMap { IPAddress($0) }
+            self[.publishedAddresses]?.split(separator: " ").compactMap { IPAddress($0) }
                 ?? []
         }
         set {
-            engine?.labels["waggle.published"] =
+            self[.publishedAddresses] =
                 newValue.isEmpty ? nil : newValue.prefix(16).map { "\($0)" }.joined(separator: " ")
         }
     }
@@ -17,10 +17,10 @@ extension NodeDescription {
     /// The zone that the node serves while it is a manager, and its port.
     package var zone: (name: String, port: UInt16)? {
         get {
-            let words = engine?.labels["waggle.zone"]?.split(separator: " ") ?? []
+            let words = self[.zone]?.split(separator: " ") ?? []
             return words.count == 2 ? UInt16(words[1]).map { (String(words[0]), $0) } : nil
         }
-        set { engine?.labels["waggle.zone"] = newValue.map { "\($0.name) \($0.port)" } }
+        set { self[.zone] = newValue.map { "\($0.name) \($0.port)" } }
     }
 }
 

@@ -7,8 +7,8 @@ extension NodeDescription {
 
     /// What the node says of a build that a successor of one of its tasks waits for.
     package subscript(note build: ImageBuild) -> String? {
-        get { engine?.labels["waggle.build.\(build.shortDigest)"] }
-        set { engine?.labels["waggle.build.\(build.shortDigest)"] = newValue }
+        get { engine?.labels[InternalLabel.buildPrefix + build.shortDigest] }
+        set { engine?.labels[InternalLabel.buildPrefix + build.shortDigest] = newValue }
     }
 }
 

@@ -62,9 +62,9 @@ extension ContainerSpec {
 extension NodeDescription {
     /// The names of builds for other architectures under which the node has an image of its own.
     package var ownImages: [String] {
-        get { engine?.labels["waggle.images"]?.split(separator: " ").map { String($0) } ?? [] }
+        get { self[.images]?.split(separator: " ").map { String($0) } ?? [] }
         set {
-            engine?.labels["waggle.images"] =
+            self[.images] =
                 newValue.isEmpty ? nil : newValue.prefix(200).joined(separator: " ")
         }
     }

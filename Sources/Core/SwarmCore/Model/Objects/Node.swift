@@ -105,10 +105,10 @@ package struct NodeDescription: Hashable, Sendable {
     ///
     /// It is kept as an engine label, because managers of every version can store that.
     package var problem: String? {
-        get { engine?.labels["waggle.problem"] }
+        get { self[.problem] }
         set {
             if newValue != nil, engine == nil { engine = Engine() }
-            engine?.labels["waggle.problem"] = newValue
+            self[.problem] = newValue
         }
     }
 }

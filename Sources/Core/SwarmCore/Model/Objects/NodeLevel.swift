@@ -25,35 +25,33 @@ package struct NodeLevel: Hashable, Comparable, Sendable {
 
 /// These are engine labels, because managers of every version can store them.
 extension NodeDescription {
-    package static let levelLabel = "waggle.level"
-
     package var level: NodeLevel {
-        get { NodeLevel(engine?.labels[Self.levelLabel].flatMap { UInt32($0) } ?? 0) }
-        set { engine?.labels[Self.levelLabel] = "\(newValue.number)" }
+        get { NodeLevel(self[.level].flatMap { UInt32($0) } ?? 0) }
+        set { self[.level] = "\(newValue.number)" }
     }
 
     /// The node's public WireGuard key and its data path address; nil if it cannot encrypt.
     package var wireGuard: (key: String, address: String)? {
         get {
-            let words = engine?.labels["waggle.wireguard"]?.split(separator: " ") ?? []
+            let words = self[.wireGuard]?.split(separator: " ") ?? []
             return words.count == 2 ? (String(words[0]), String(words[1])) : nil
         }
-        set { engine?.labels["waggle.wireguard"] = newValue.map { "\($0.key) \($0.address)" } }
+        set { self[.wireGuard] = newValue.map { "\($0.key) \($0.address)" } }
     }
 
     /// The address at which other nodes reach its networks.
     package var dataPathAddress: String? {
-        get { engine?.labels["waggle.address"] ?? wireGuard?.address }
-        set { engine?.labels["waggle.address"] = newValue }
+        get { self[.dataPathAddress] ?? wireGuard?.address }
+        set { self[.dataPathAddress] = newValue }
     }
 
     /// The data path addresses of the nodes that its probes do not reach.
     package var brokenPaths: [String] {
         get {
-            engine?.labels["waggle.broken-paths"]?.split(separator: " ").map { String($0) } ?? []
+            self[.brokenPaths]?.split(separator: " ").map { String($0) } ?? []
         }
         set {
-            engine?.labels["waggle.broken-paths"] =
+            self[.brokenPaths] =
                 newValue.isEmpty ? nil : newValue.prefix(30).joined(separator: " ")
         }
     }
@@ -61,14 +59,14 @@ extension NodeDescription {
     /// Why the node cannot run tasks on overlay networks, or only those with ports of the mesh.
     package var networkProblem: (isOnlyMesh: Bool, reason: String)? {
         get {
-            engine?.labels["waggle.overlay.problem"].map { (false, $0) }
-                ?? engine?.labels["waggle.mesh.problem"].map { (true, $0) }
+            self[.overlayProblem].map { (false, $0) }
+                ?? self[.meshProblem].map { (true, $0) }
         }
         set {
-            engine?.labels["waggle.overlay.problem"] = newValue.flatMap {
+            self[.overlayProblem] = newValue.flatMap {
                 $0.isOnlyMesh ? nil : $0.reason
             }
-            engine?.labels["waggle.mesh.problem"] = newValue.flatMap {
+            self[.meshProblem] = newValue.flatMap {
                 $0.isOnlyMesh ? $0.reason : nil
             }
         }
@@ -76,8 +74,8 @@ extension NodeDescription {
 
     /// Why the node cannot encrypt, with what to do.
     package var wireGuardProblem: String? {
-        get { engine?.labels["waggle.wireguard.problem"] }
-        set { engine?.labels["waggle.wireguard.problem"] = newValue }
+        get { self[.wireGuardProblem] }
+        set { self[.wireGuardProblem] = newValue }
     }
 }
 

@@ -53,7 +53,9 @@ kill_daemon 2
 touch "$work/refuse"
 start_daemon 2
 eventually "a node says what it lacks" prints 'cannot run tasks on overlay networks: nft refuses .*no numbers here' sh -c "docker -H unix://$work/2/waggle.sock info 2>&1"
-eventually "its manager knows" prints 'waggle.overlay.problem' docker node inspect node2
+eventually "its manager knows" refuses 'no numbers here' waggle_on 1 plan \
+    service create -d --no-resolve-image --network shop --constraint node.hostname==node2 box:1
+check "the node shows no internal label" not prints '"waggle\.' docker node inspect node2
 create plain --constraint node.hostname==node2 "${serve[@]}"
 create inner --network shop --replicas 2 "${serve[@]}"
 create stuck --network shop --constraint node.hostname==node2 "${serve[@]}"
