@@ -11,6 +11,8 @@ WORKDIR /src
 COPY Package.swift ./
 COPY Sources Sources
 COPY Tests Tests
+# For `waggle --version`.
+ARG WAGGLE_COMMIT
 RUN swift build -c release --static-swift-stdlib --product waggle \
     && install -D --strip "$(swift build -c release --show-bin-path)/waggle" /out/usr/bin/waggle
 

@@ -176,6 +176,7 @@ let package = Package(
             capability: .buildTool(),
             path: "Sources/System/GateCompiler"
         ),
+        .plugin(name: "CommitStamp", capability: .buildTool(), path: "Sources/System/CommitStamp"),
         .target(
             name: "Gate",
             dependencies: ["LinuxSystem", "Base"],
@@ -264,7 +265,8 @@ let package = Package(
             ],
             path: "Sources/Run/waggle",
             resources: ["index.html", "page.css", "page.js"].map { .embedInCode("UI/\($0)") },
-            swiftSettings: house
+            swiftSettings: house,
+            plugins: ["CommitStamp"]
         ),
         .target(
             name: "Simulation",

@@ -11,6 +11,18 @@ struct BuildScriptTests {
         #expect(outcome.status == 0, "\(outcome)")
     }
 
+    @Test("the executable prints its version and the commit from which it was built")
+    func version() async throws {
+        let git = Repository.root.appending(path: ".git").path
+        let head = try? await Harness.run(["git", "--git-dir", git, "rev-parse", "HEAD"])
+        let given = ProcessInfo.processInfo.environment["WAGGLE_COMMIT"]
+        let commit = (head?.status == 0 ? head?.text : given) ?? "unknown"
+        let outcome = try await Harness.run([
+            try #require(Executable.beside("waggle")), "--version",
+        ])
+        #expect(outcome.text == "0.1.0 (commit \(commit.prefix(8)))")
+    }
+
     @Test("a misspelt suite is refused with the names of all suites")
     func unknownSuite() async throws {
         let script = Repository.root.appending(path: ".ci/tests").path

@@ -16,7 +16,7 @@ package struct Waggle: AsyncParsableCommand {
 
             The commands below cover what the docker command does not.
             """,
-        version: WaggleVersion.text,
+        version: "\(WaggleVersion.text) (commit \(buildCommit))",
         subcommands: [DaemonCommand.self, SetupCommand.self],
         groupedSubcommands: [
             CommandGroup(

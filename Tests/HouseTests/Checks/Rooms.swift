@@ -25,6 +25,7 @@ enum Rooms {
         "LinuxSystem": ["CLinux"],
         "Gate": ["LinuxSystem"],
         "GateCompiler": [],
+        "CommitStamp": [],
         "HTTPClient": [],
         "Journal": ["LinuxSystem", "JournalWire", "OpenSSL"],
         "LDNS": ["CLDNS"],
@@ -66,6 +67,7 @@ enum Rooms {
     /// Additional modules for single targets.
     static let outsideOfTarget: [String: Set<String>] = [
         "ClusterWire": ["SwiftProtobuf"],
+        "CommitStamp": ["Foundation", "PackagePlugin"],
         "DataPlane": ["NIOCore", "NIOPosix"],
         "DockerWire": ["FoundationEssentials"],
         "GateCompiler": ["Foundation", "PackagePlugin"],
