@@ -386,7 +386,7 @@ let package = Package(
             [
                 "Agent", "Base", "ClusterPort", "Daemon", "DataPlane", "DockerWire", "HTTPAPI",
                 "HTTPClient", "InProcess", "JSONWire", "LinuxSystem", "Names", "Node", "NodeStore",
-                "Overlay", "Routes", "SimulatedEngine", "SwarmCore", "Waiting", logging,
+                "OpenSSL", "Overlay", "Routes", "SimulatedEngine", "SwarmCore", "Waiting", logging,
             ]
         ),
         tests("JSONWire", ["JSONWire"]),

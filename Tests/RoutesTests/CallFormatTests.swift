@@ -1,0 +1,67 @@
+import Foundation
+import Node
+import OpenSSL
+import SwarmCore
+import Testing
+
+@testable import Routes
+
+@Suite("Calls between nodes, as earlier versions make them")
+struct CallFormatTests {
+    private let types: [Substring: any Codable.Type] = [
+        "volume-order": VolumeCall.Order.self, "volume-offer": VolumeCall.Offer.self,
+        "image-order": ImageCall.Order.self, "image-stock": ImageCall.Stock.self,
+        "task-head": TaskCall.Head.self, "question": LocalResolvers.Question.self,
+        "explained": LocalResolvers.Explained.self, "doctor-ready": NodeExaminer.Ready.self,
+        "doctor-order": NodeExaminer.Order.self, "examination": Examination.self,
+    ]
+
+    private func sorted(_ json: [UInt8]) throws -> String {
+        let object = try JSONSerialization.jsonObject(with: Data(json))
+        let data = try JSONSerialization.data(withJSONObject: object, options: .sortedKeys)
+        return String(decoding: data, as: UTF8.self)
+    }
+
+    @Test("each message is read, and written again without a change")
+    func messages() throws {
+        let file = URL(filePath: #filePath).deletingLastPathComponent()
+            .appending(path: "../../fixtures/cluster/calls.txt")
+        let lines = try String(contentsOf: file, encoding: .utf8).split(separator: "\n")
+            .map { $0.split(separator: " ", maxSplits: 1) }
+        #expect(Set(lines.map { $0[0] }) == Set(types.keys))
+        for line in lines {
+            let (type, bytes) = (try #require(types[line[0]]), Array(line[1].utf8))
+            let written = try type.init(callBytes: bytes).callBytes
+            #expect(try sorted(written) == sorted(bytes))
+        }
+    }
+
+    @Test("the purposes of calls and the signal of a move keep their numbers")
+    func numbers() {
+        let all: [LogQuery.Purpose] = [
+            .log, .examination, .container, .volumes, .images, .questions,
+        ]
+        #expect(all.map(\.rawValue) == [0, 1, 2, 3, 4, 5])
+        #expect(VolumeCall.go == [1])
+    }
+
+    @Test("a volume has the checksum that the other end of a move computes")
+    func checksum() async throws {
+        let files = FileManager.default
+        let path = files.temporaryDirectory.appending(path: "volume-\(UUID())").path
+        try files.createDirectory(atPath: path, withIntermediateDirectories: false)
+        defer { try? files.removeItem(atPath: path) }
+        try Data("row".utf8).write(to: URL(filePath: path + "/a"))
+        try files.createSymbolicLink(atPath: path + "/b", withDestinationPath: "a")
+        for name in ["", "/a"] {
+            try files.setAttributes([.posixPermissions: 0o700], ofItemAtPath: path + name)
+        }
+        let owner = "\(geteuid()) \(getegid()) 0"
+        let parts = [
+            "\u{0}16832 \(owner)", "/b\u{0}41471 \(owner)", "a", "/a\u{0}33216 \(owner)", "row",
+        ]
+        func hash(_ bytes: [UInt8]) -> [UInt8] { SHA256.hash(bytes.span) }
+        let expected = parts.reduce([UInt8]()) { hash($0 + hash(Array($1.utf8))) }
+        #expect(try await LocalVolume.digest(of: path) == expected)
+    }
+}
