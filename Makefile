@@ -32,7 +32,7 @@ KILLS ?= 2000
 DAEMONS ?= 50
 
 # The commit whose managers an upgrade begins with.
-FROM ?= 0c62c6ad
+FROM ?= e2a16454
 
 # How long `make test-churn` plants faults, and its seed; a new one by default.
 MINUTES ?= 20
