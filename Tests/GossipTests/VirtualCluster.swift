@@ -6,7 +6,6 @@ import Base
 struct VirtualCluster {
     struct Letter {
         var at: Moment
-        var order: Int
         var to: Int
         var input: MembershipInput
     }
@@ -30,7 +29,6 @@ struct VirtualCluster {
     var nodes: [Node] = []
     var now = Moment(nanoseconds: 1_000_000_000)
     private var letters: [Letter] = []
-    private var written = 0
     /// Delays of each copy of a datagram in milliseconds; empty if it is lost.
     var delays: (inout SeededGenerator) -> [UInt64] = { _ in [1] }
     private var weather = SeededGenerator(seed: 5)
@@ -115,11 +113,8 @@ struct VirtualCluster {
                     (next, who) = (wake, index)
                 }
             }
-            let letter = letters.indices.min { left, right in
-                (letters[left].at, letters[left].order) < (letters[right].at, letters[right].order)
-            }
-            if let letter, letters[letter].at <= next {
-                let taken = letters.remove(at: letter)
+            if let first = letters.first, first.at <= next {
+                let taken = letters.removeFirst()
                 now = max(now, taken.at)
                 guard nodes[taken.to].isUp else { continue }
                 nodes[taken.to].engine.handle(taken.input, at: now)
@@ -136,15 +131,10 @@ struct VirtualCluster {
 
     private mutating func post(_ to: Int, _ input: MembershipInput, after milliseconds: UInt64 = 1)
     {
-        written += 1
-        letters.append(
-            Letter(
-                at: now.advanced(milliseconds: milliseconds),
-                order: written,
-                to: to,
-                input: input
-            )
-        )
+        // Sorted by arrival, then by posting.
+        let arrival = now.advanced(milliseconds: milliseconds)
+        let place = (letters.lastIndex { $0.at <= arrival } ?? -1) + 1
+        letters.insert(Letter(at: arrival, to: to, input: input), at: place)
     }
 
     private mutating func execute(_ index: Int) {

@@ -1,14 +1,27 @@
+import Synchronization
+
 /// One file for the checks: its path, text and tokens.
 struct SourceFile {
     let path: String
     let lines: [Substring]
     let tokens: [Token]
 
+    /// Many checks read the whole repository, and splitting it takes seconds.
+    private static let known = Mutex<[[String]: SourceFile]>([:])
+
+    private static func file(_ path: String, _ text: String) -> SourceFile {
+        known.withLock { known in
+            let file = known[[path, text]] ?? SourceFile(path: path, text: text)
+            known[[path, text]] = file
+            return file
+        }
+    }
+
     /// The Swift files in `sources`, a map from path to text, sorted by path.
     static func swift(in sources: [String: String]) -> [SourceFile] {
         sources.sorted { $0.key < $1.key }
             .filter { $0.key.hasSuffix(".swift") }
-            .map { SourceFile(path: $0.key, text: $0.value) }
+            .map { file($0.key, $0.value) }
     }
 
     init(path: String, text: String) {

@@ -99,10 +99,8 @@ enum DocumentCheck {
 
     private static func knownWords(in sources: [String: String]) -> Set<String> {
         var words: Set<String> = []
-        for (path, text) in sources {
-            if path.hasSuffix(".swift") {
-                words.formUnion(SwiftTokens.of(text).map(\.text))
-            }
+        for file in SourceFile.swift(in: sources) { words.formUnion(file.tokens.map(\.text)) }
+        for path in sources.keys {
             words.formUnion(path.split(separator: "/").map { String($0) })
         }
         return words

@@ -6,6 +6,7 @@
 enum TypeCheck {
     static let linesMax = 1_000
     static let fieldsMax = 15
+    private static let kinds: Set = ["struct", "class", "enum", "actor", "extension", "protocol"]
 
     /// Types that exceed a limit without an exception, and exceptions that are not needed.
     ///
@@ -95,7 +96,6 @@ enum TypeCheck {
 
     /// The name of the type that is declared or extended at `index`.
     private static func typeName(_ file: SourceFile, _ index: Int) -> String? {
-        let kinds: Set = ["struct", "class", "enum", "actor", "extension", "protocol"]
         guard kinds.contains(file.text(index)), file.text(index - 1) != ".",
             file.text(index + 1).first?.isUppercase == true
         else { return nil }

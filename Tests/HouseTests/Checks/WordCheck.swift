@@ -1,9 +1,12 @@
+import Glibc
+
 /// Words that are not allowed in the sources, or only in some rooms.
 enum WordCheck {
     /// Markers of unfinished work.
     static func unfinished(in sources: [String: String]) -> [Violation] {
-        everyLine(of: sources, under: ["Sources/"]).filter { _, text in
-            ["TODO", "FIXME", "XXX"].contains { hasWord($0, in: text) }
+        let words = ["TODO", "FIXME", "XXX"]
+        return everyLine(of: sources, under: ["Sources/"], with: words).filter { _, text in
+            words.contains { hasWord($0, in: text) }
         }.map { file, text in file.with("unfinished work is an issue, not a comment: \(text)") }
     }
 
@@ -40,8 +43,9 @@ enum WordCheck {
 
     /// Machine-specific paths in sources and documents.
     static func machinePaths(in sources: [String: String]) -> [Violation] {
-        everyLine(of: sources, under: ["Sources/", "docs/", "README.md"]).filter { _, text in
-            ["/work", "/root", "/tmp"].contains { hasPath($0, in: text) }
+        let (folders, paths) = (["Sources/", "docs/", "README.md"], ["/work", "/root", "/tmp"])
+        return everyLine(of: sources, under: folders, with: paths).filter { _, text in
+            paths.contains { hasPath($0, in: text) }
         }.map { file, _ in file.with("a path of one machine") }
     }
 
@@ -54,13 +58,15 @@ enum WordCheck {
         }
     }
 
-    /// All lines of the files in these folders with their locations.
+    /// All lines of the files in these folders that have one of the words, with their locations.
     private static func everyLine(
         of sources: [String: String],
-        under folders: [String]
+        under folders: [String],
+        with words: [String]
     ) -> [(Place, Substring)] {
         sources.sorted { $0.key < $1.key }
             .filter { path, _ in folders.contains { path.hasPrefix($0) } }
+            .filter { _, text in words.contains { unsafe strstr(text, $0) != nil } }
             .flatMap { path, text in
                 text.split(separator: "\n", omittingEmptySubsequences: false).enumerated()
                     .map { (Place(path: path, line: $0.offset + 1), $0.element) }
