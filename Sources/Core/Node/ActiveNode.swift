@@ -283,7 +283,15 @@ package struct ActiveNode: ~Copyable {
 
     private mutating func assign(_ change: AssignmentChange, at now: Moment) {
         var assignment = orders.assignment.take() ?? Assignment()
+        // Reports that managers do not have yet; without them a restart would end a task twice.
+        let newer = change.tasks.compactMap { task -> TaskStatusReport? in
+            guard let own = assignment.tasks[task.id], own.observed > task.observed else {
+                return nil
+            }
+            return TaskStatusReport(task: task.id, status: own.status)
+        }
         assignment.apply(change)
+        assignment.note(newer)
         orders.assignment = assignment
         turn.hasTasks = true
         work?.handle(
