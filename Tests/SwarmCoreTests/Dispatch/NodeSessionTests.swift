@@ -201,6 +201,23 @@ struct NodeSessionTests {
         #expect(node.take() == ["renewed [2]"])
     }
 
+    @Test(
+        "a renewal is repeated in the next session, unless it was refused",
+        arguments: [false, true]
+    )
+    func lostRenewal(isRefused: Bool) {
+        var node = SessionDriver()
+        node.open()
+        node.say(.received(.renewCertificate))
+        node.say(.requested([1]))
+        node.say(isRefused ? .received(.refused(SessionRefusal(.later, "no CA"))) : .closed("cut"))
+        node.waitForConnection()
+        node.open()
+        _ = node.take()
+        node.wait(milliseconds: 1_000)
+        #expect(node.take() == (isRefused ? [] : ["renew [1]"]))
+    }
+
     @Test("a node goes at once to the manager that leads, and reports no trouble")
     func sentOn() {
         var node = SessionDriver()

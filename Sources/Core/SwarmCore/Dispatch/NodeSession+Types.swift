@@ -103,5 +103,7 @@ extension NodeSession {
         /// The pause in milliseconds before a renewal is tried again; it doubles up to an hour.
         static let renewalMin: UInt64 = 60_000
         static let renewalMax: UInt64 = 3_600_000
+        /// The pause in a new session, in which the leader may ask for the renewal itself.
+        static let renewalResume: UInt64 = 500
     }
 }

@@ -239,6 +239,7 @@ package struct NodeSession: ~Copyable, Engine {
                 return end()
             }
             put(.close)
+            if refusal.kind != .elsewhere { renewal.isRefused = true }
             if refusal.kind == .elsewhere, search.follow(refusal.leader, at: now) {
                 return leave(until: now)
             }
@@ -284,6 +285,7 @@ package struct NodeSession: ~Copyable, Engine {
         guard case .greeting = phase else { return }
         phase = .open
         facts.leaderLevel = welcome.level
+        renewal.resume(at: now)
         prove(began)
         explain(nil)
         describe()
@@ -349,6 +351,8 @@ struct CertificateRenewal {
     var keepsKey = false
     /// Whether managers take the node for what it is only with the new certificate.
     var isForRole = false
+    /// Whether a manager has refused the last attempt, which is then not repeated early.
+    var isRefused = false
     private var failures: UInt64 = 0
 
     init() {}
@@ -364,5 +368,14 @@ struct CertificateRenewal {
         let pause = NodeSession.Rules.renewalMin << min(failures, 10)
         due = now.advanced(milliseconds: min(pause, NodeSession.Rules.renewalMax))
         failures += 1
+        isRefused = false
+    }
+
+    /// Repeats a request soon whose answer was lost with the last session.
+    ///
+    /// The state may have the new certificate already, and then no manager asks for it again.
+    mutating func resume(at now: Moment) {
+        guard request != nil, !isRefused else { return }
+        due = min(due, now.advanced(milliseconds: NodeSession.Rules.renewalResume))
     }
 }
