@@ -65,15 +65,19 @@ struct BadPeerTests {
     func slow() async throws {
         var limits = PortLimits()
         limits.handshakeMilliseconds = 100
-        limits.frameMilliseconds = 100
         try await PortSwarm.run(limits) { swarm in
             let silent = try Sockets.stream(connectedTo: swarm.port.endpoint)
             #expect(Patience.block { swarm.port.counters[.refusedHandshakeTime] == 1 })
+            _ = consume silent
+        }
+        // Another port, since this handshake has to succeed however busy the machine is.
+        limits = PortLimits()
+        limits.frameMilliseconds = 100
+        try await PortSwarm.run(limits) { swarm in
             let half = try swarm.talk()
             half.stream.send([0, 0, 0])
             #expect(throws: StreamFault.self) { try half.next() }
             #expect(swarm.port.counters[.refusedFrameTime] == 1)
-            _ = consume silent
         }
     }
 
