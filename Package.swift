@@ -63,7 +63,7 @@ func shell(_ name: String, _ uses: [Target.Dependency]) -> Target {
 func tests(_ name: String, _ uses: [Target.Dependency]) -> Target {
     .testTarget(
         name: "\(name)Tests",
-        dependencies: uses,
+        dependencies: uses + ["Seeds"],
         path: "Tests/\(name)Tests",
         swiftSettings: house
     )
@@ -279,6 +279,7 @@ let package = Package(
         ),
 
         // Testing: what only tests need.
+        .target(name: "Seeds", path: "Sources/Testing/Seeds", swiftSettings: house),
         .target(
             name: "InProcess",
             dependencies: ["Base", "LinuxSystem", deque],
@@ -423,9 +424,8 @@ let package = Package(
         .testTarget(
             name: "LifecycleTests",
             dependencies: [
-                "Base", "ClusterWire", "Names", "Node", "Overlay", "Raft", "Simulation",
-                "SwarmCore",
-                deque,
+                "Base", "ClusterWire", "Names", "Node", "Overlay", "Raft", "Seeds", "Simulation",
+                "SwarmCore", deque,
             ],
             path: "Tests/LifecycleTests",
             swiftSettings: house + computing

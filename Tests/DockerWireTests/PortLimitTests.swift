@@ -3,6 +3,7 @@ import ClusterWire
 import Foundation
 import ModelSwarm
 import Names
+import Seeds
 import Testing
 
 @testable import Node
@@ -94,7 +95,7 @@ struct PortLimitTests {
 
     @Test(
         "no change of ports and labels opens a port wider than its owner has asked",
-        arguments: 1...10 as ClosedRange<UInt64>
+        arguments: Seeds.of(1...10 as ClosedRange<UInt64>)
     )
     func seeded(seed: UInt64) throws {
         var (world, dice) = (

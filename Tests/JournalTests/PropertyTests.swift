@@ -1,6 +1,7 @@
 import Base
 import Journal
 import JournalWire
+import Seeds
 import Simulation
 import Testing
 
@@ -62,7 +63,7 @@ struct PropertyTests {
         }
     }
 
-    @Test("a scan finds the state that the writer had", arguments: 0..<40)
+    @Test("a scan finds the state that the writer had", arguments: Seeds.of(0..<40))
     func agreement(seed: UInt64) throws {
         var chance = SeededGenerator(seed: seed)
         let store = DiskStore()

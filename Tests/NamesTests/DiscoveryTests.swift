@@ -1,6 +1,7 @@
 import Base
 import Gossip
 import Names
+import Seeds
 import Testing
 
 /// Names derived from other nodes' entries, independent of the order of arrival.
@@ -126,7 +127,7 @@ struct DiscoveryTests {
 
     @Test(
         "names depend on each node's last change and not on the order of arrival",
-        arguments: UInt64(1)...60
+        arguments: Seeds.of(UInt64(1)...60)
     )
     func order(seed: UInt64) throws {
         var generator = SeededGenerator(seed: seed)
@@ -175,7 +176,7 @@ struct DiscoveryTests {
         }
     }
 
-    @Test("removed entries leave nothing behind", arguments: UInt64(1)...20)
+    @Test("removed entries leave nothing behind", arguments: Seeds.of(UInt64(1)...20))
     func nothingLeft(seed: UInt64) throws {
         var generator = SeededGenerator(seed: seed)
         let streams = streams(&generator)
@@ -381,7 +382,10 @@ struct DiscoveryTests {
 
     // MARK: Records
 
-    @Test("an own endpoint survives conversion to a record and back", arguments: UInt64(1)...40)
+    @Test(
+        "an own endpoint survives conversion to a record and back",
+        arguments: Seeds.of(UInt64(1)...40)
+    )
     func roundTrip(seed: UInt64) throws {
         var generator = SeededGenerator(seed: seed)
         func odd() -> Bool { generator.below(2) == 0 }

@@ -1,5 +1,6 @@
 import Base
 import Names
+import Seeds
 import Testing
 
 @Suite("Forwarding decisions")
@@ -288,7 +289,7 @@ struct ForwarderTests {
 
     @Test(
         "whatever upstreams do, every client gets exactly one answer within 4.5 s",
-        arguments: UInt64(1)...40
+        arguments: Seeds.of(UInt64(1)...40)
     )
     func everyClient(seed: UInt64) throws {
         var generator = SeededGenerator(seed: seed)

@@ -1,5 +1,6 @@
 import Base
 import Names
+import Seeds
 import Testing
 
 /// Random orders of events against the plain rules of what is there afterwards.
@@ -44,7 +45,7 @@ struct KeeperModelTests {
 
     @Test(
         "the right sandboxes are served and the right endpoints are there",
-        arguments: UInt64(0)..<40
+        arguments: Seeds.of(UInt64(0)..<40)
     )
     func seeds(seed: UInt64) throws {
         var generator = SeededGenerator(seed: seed)

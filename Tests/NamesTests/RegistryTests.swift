@@ -1,5 +1,6 @@
 import Base
 import Names
+import Seeds
 import Testing
 
 @Suite("Registry")
@@ -239,7 +240,7 @@ struct DerivationTests {
         }
     }
 
-    @Test("names do not depend on the order of additions", arguments: UInt64(1)...60)
+    @Test("names do not depend on the order of additions", arguments: Seeds.of(UInt64(1)...60))
     func order(seed: UInt64) throws {
         var generator = SeededGenerator(seed: seed)
         let list = try endpoints(&generator)
@@ -253,7 +254,7 @@ struct DerivationTests {
 
     @Test(
         "incremental changes give the same names as a complete derivation",
-        arguments: UInt64(1)...60
+        arguments: Seeds.of(UInt64(1)...60)
     )
     func incremental(seed: UInt64) throws {
         var generator = SeededGenerator(seed: seed)

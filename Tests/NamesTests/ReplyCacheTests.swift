@@ -1,5 +1,6 @@
 import Base
 import Names
+import Seeds
 import Testing
 
 /// A cache in a class, for use in expectations.
@@ -206,7 +207,10 @@ struct ReplyCacheTests {
         #expect(none.isEmpty && none.find(key, Self.selector(), at: Self.start) == nil)
     }
 
-    @Test("the cache finds the same replies as a plain dictionary", arguments: UInt64(1)...20)
+    @Test(
+        "the cache finds the same replies as a plain dictionary",
+        arguments: Seeds.of(UInt64(1)...20)
+    )
     func model(seed: UInt64) throws {
         var generator = SeededGenerator(seed: seed)
         let cache = Shelf(entries: 4000)

@@ -1,5 +1,6 @@
 import Base
 import Overlay
+import Seeds
 import Testing
 
 @Suite("Overlay: plans")
@@ -72,7 +73,7 @@ struct OverlayPlanTests {
 
     @Test(
         "any sequence of tables, interrupted anywhere, ends as if the last one was built at once",
-        arguments: 0..<48
+        arguments: Seeds.of(0..<48)
     )
     func convergence(seed: Int) throws {
         var world = World(generator: SeededGenerator(seed: UInt64(seed)))

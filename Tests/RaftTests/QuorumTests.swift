@@ -1,5 +1,6 @@
 import Base
 import Raft
+import Seeds
 import Testing
 
 @Suite("Majorities")
@@ -82,7 +83,7 @@ struct MembershipTests {
 
     @Test(
         "a joint configuration leads to the same members as single steps",
-        arguments: 0..<50 as Range<UInt64>
+        arguments: Seeds.of(0..<50 as Range<UInt64>)
     )
     func jointAndSingle(seed: UInt64) throws {
         var generator = SeededGenerator(seed: seed)

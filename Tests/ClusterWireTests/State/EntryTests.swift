@@ -1,5 +1,6 @@
 import Base
 import ClusterWire
+import Seeds
 import SwarmCore
 import Testing
 
@@ -18,7 +19,10 @@ struct EntryTests {
         }
     }
 
-    @Test("a batch of commands has one time, and gives replicas the same state", arguments: 1...6)
+    @Test(
+        "a batch of commands has one time, and gives replicas the same state",
+        arguments: Seeds.of(1...6)
+    )
     func batches(seed: UInt64) throws {
         var (leader, follower) = (ClusterStore(), ClusterStore())
         var refused = 0

@@ -1,5 +1,6 @@
 import Base
 import ClusterWire
+import Seeds
 import SwarmCore
 import Testing
 
@@ -63,7 +64,7 @@ struct ReplicaTests {
 
     @Test(
         "replicas are equal after the same commands, and after a snapshot at any point",
-        arguments: 1...24
+        arguments: Seeds.of(1...24)
     )
     func same(seed: UInt64) throws {
         var run = Run(seed: seed)
@@ -83,7 +84,7 @@ struct ReplicaTests {
         #expect(run.refused > 20, "\(run.refused) refused")
     }
 
-    @Test("nothing is kept of deleted objects", arguments: 101...112)
+    @Test("nothing is kept of deleted objects", arguments: Seeds.of(101...112))
     func leaks(seed: UInt64) throws {
         var run = Run(seed: seed)
         for _ in 0..<300 { try run.step(run.stream.next(for: run.leader.state)) }

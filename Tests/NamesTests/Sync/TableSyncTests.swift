@@ -2,16 +2,12 @@ import Base
 import Foundation
 import Gossip
 import Names
+import Seeds
 import Testing
 
 @Suite("From gossip's tables to names, peers and backends")
 struct TableSyncTests {
-    /// `WAGGLE_SEEDS=100-300` runs others.
-    private static func seeds(_ count: UInt64) -> ClosedRange<UInt64> {
-        let text = ProcessInfo.processInfo.environment["WAGGLE_SEEDS"] ?? ""
-        let ends = text.split(separator: "-").compactMap { UInt64($0) }
-        return (ends.min() ?? 1)...(ends.max() ?? count)
-    }
+    private static func seeds(_ count: UInt64) -> [UInt64] { Seeds.of(1...count) }
 
     /// A swarm at rest in which each machine has a task on each of the first two networks.
     private func swarm(_ seed: UInt64, machines: Int = 3, clones: Int = 0) -> SyncWorld {

@@ -1,4 +1,5 @@
 import Base
+import Seeds
 import SwarmCore
 import Testing
 
@@ -27,7 +28,10 @@ struct RadixTreeTests {
         return NodeID(text)
     }
 
-    @Test("a tree behaves like a sorted dictionary, and copies do not change", arguments: 1...12)
+    @Test(
+        "a tree behaves like a sorted dictionary, and copies do not change",
+        arguments: Seeds.of(1...12)
+    )
     func model(seed: UInt64) throws {
         var generator = SeededGenerator(seed: seed)
         var tree = Tree()

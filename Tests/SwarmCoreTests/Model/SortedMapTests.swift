@@ -1,10 +1,14 @@
 import Base
+import Seeds
 import SwarmCore
 import Testing
 
 @Suite("Sorted map")
 struct SortedMapTests {
-    @Test("a map behaves like a sorted dictionary, and copies do not change", arguments: 1...20)
+    @Test(
+        "a map behaves like a sorted dictionary, and copies do not change",
+        arguments: Seeds.of(1...20)
+    )
     func model(seed: UInt64) {
         var generator = SeededGenerator(seed: seed)
         var map = SortedMap<UInt64, UInt64>()

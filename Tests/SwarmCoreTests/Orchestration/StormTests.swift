@@ -1,5 +1,6 @@
 import Base
 import Foundation
+import Seeds
 import SwarmCore
 import Testing
 
@@ -13,7 +14,7 @@ struct StormTests {
 
     @Test(
         "one leader and a new leader in each turn reach the same desired state",
-        arguments: 1...StormTests.seeds
+        arguments: Seeds.of(1...StormTests.seeds)
     )
     func storm(seed: UInt64) throws {
         #expect(try end(seed, isForgetful: false) == end(seed, isForgetful: true))

@@ -1,10 +1,14 @@
 import Base
+import Seeds
 import SwarmCore
 import Testing
 
 @Suite("The scheduler's copy of the state")
 struct MirrorTests {
-    @Test("an updated scheduler equals a new one and proposes the same", arguments: 0..<12)
+    @Test(
+        "an updated scheduler equals a new one and proposes the same",
+        arguments: Seeds.of(0..<12)
+    )
     func mirrored(seed: Int) throws {
         var generator = SeededGenerator(seed: UInt64(seed) + 1_000)
         var cluster = try ScheduledCluster()

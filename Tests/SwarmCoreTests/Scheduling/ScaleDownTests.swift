@@ -1,4 +1,5 @@
 import Base
+import Seeds
 import SwarmCore
 import Testing
 
@@ -34,7 +35,7 @@ struct ScaleDownTests {
 
     @Test(
         "each removed task comes from the fullest branch, and there from the fullest node",
-        arguments: 0..<40
+        arguments: Seeds.of(0..<40)
     )
     func even(seed: Int) throws {
         var generator = SeededGenerator(seed: UInt64(seed))

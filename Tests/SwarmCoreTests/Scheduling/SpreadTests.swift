@@ -1,4 +1,5 @@
 import Base
+import Seeds
 import SwarmCore
 import Testing
 
@@ -78,7 +79,7 @@ struct SpreadTests {
 
     @Test(
         "each level of preferences is water-filled, whatever ran before and whatever fits",
-        arguments: 0..<60
+        arguments: Seeds.of(0..<60)
     )
     func waterFilling(seed: Int) throws {
         var generator = SeededGenerator(seed: UInt64(seed))

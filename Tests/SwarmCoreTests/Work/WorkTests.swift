@@ -1,4 +1,5 @@
 import Base
+import Seeds
 import SwarmCore
 import Testing
 
@@ -319,7 +320,7 @@ struct WorkTests {
 
     @Test(
         "with faults at every step, no promise breaks and nothing is left in the end",
-        arguments: 0..<10
+        arguments: Seeds.of(0..<10)
     )
     func faults(group: Int) {
         for seed in (group * 10)..<(group * 10 + 10) {
