@@ -1,7 +1,9 @@
 import Foundation
-import Simulation
+import Seeds
 import SwarmCore
 import Testing
+
+@testable import Simulation
 
 @Suite("Simulated clusters")
 struct ClusterTests {
@@ -34,12 +36,26 @@ struct ClusterTests {
 
     @Test("all invariants hold in random clusters")
     func wild() {
-        for seed in 1...12 as ClosedRange<UInt64> {
+        var (checked, mixes) = (Set<ClusterChecks.Invariant>(), Set<Bool>())
+        for seed: UInt64 in Seeds.of(1...100, atLeast: 12) {
             var plan = plan(seed, events: .random)
             plan.isWild = true
-            let report = run(plan)
-            #expect(report.violation == nil, "\(seed): \(report.violation?.text ?? "")")
+            let world = ClusterWorld(plan)
+            world.run()
+            #expect(world.violation?.text == nil, "seed \(seed)")
+            checked.formUnion(world.checks.checked.keys)
+            mixes.insert(world.plan.hasMixedVersions)
         }
+        #expect(checked.isSuperset(of: [.scheduleKept, .orderKept, .limitsObeyed]))
+        #expect(mixes == [false, true])
+    }
+
+    @Test("a swarm has the newest rules and nodes from its start")
+    func versions() {
+        let world = ClusterWorld(plan())
+        world.begin()
+        #expect(world.state.rulesVersion == .newest)
+        #expect(Set(world.state.allNodes.map(\.level)) == [.current])
     }
 
     @Test("the same seed gives the same run")
@@ -49,8 +65,8 @@ struct ClusterTests {
         #expect(texts[0] != texts[2])
     }
 
-    @Test("seeds that once found a bug pass")
-    func found() throws {
+    @Test("seeds that once found a bug pass", arguments: [false, true])
+    func found(hasExtras: Bool) throws {
         let folder = URL(filePath: #filePath).deletingLastPathComponent()
             .deletingLastPathComponent().deletingLastPathComponent()
         let file = folder.appending(path: "fixtures/seeds/cluster.txt")
@@ -61,6 +77,7 @@ struct ClusterTests {
             let place = try #require(words.firstIndex(of: "--seed"))
             var plan = plan(try #require(UInt64(words[place + 1])), events: .random)
             plan.isWild = true
+            plan.hasExtras = hasExtras
             #expect(run(plan).violation == nil, "\(line)")
             count += 1
         }
@@ -108,6 +125,35 @@ struct ClusterTests {
             return .assign(task, node, generic)
         }
         #expect(report.violation?.invariant == .placementAllowed)
+    }
+
+    @Test(
+        "a leader that ignores a label is detected",
+        arguments: [ClusterChecks.Invariant.orderKept, .scheduleKept, .limitsObeyed]
+    )
+    func labels(_ invariant: ClusterChecks.Invariant) {
+        let seed = (1...200 as ClosedRange<UInt64>).first { seed in
+            var plan = plan(seed)
+            plan.isWild = true
+            let world = ClusterWorld(plan)
+            world.meddle = { [unowned world] command in
+                let oldest = world.state.allNodes.min { $0.level < $1.level }?.id ?? .none
+                switch (invariant, command) {
+                case (.orderKept, .explain(.task(let task), _?)),
+                    (.limitsObeyed, .assign(let task, _, _)):
+                    return .assign(task, oldest, [])
+                case (.scheduleKept, .setJobStatus(let job, var status)):
+                    status.lastExecution = status.lastExecution?.advanced(by: -30)
+                    return .setJobStatus(job, status)
+                default: return command
+                }
+            }
+            if invariant == .limitsObeyed, !world.plan.hasMixedVersions { return false }
+            world.begin()
+            world.advance(to: 50_000_000_000)
+            return world.violation?.invariant == invariant
+        }
+        #expect(seed != nil)
     }
 
     // MARK: Events

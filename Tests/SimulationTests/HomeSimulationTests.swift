@@ -1,3 +1,4 @@
+import Seeds
 import SwarmCore
 import Testing
 
@@ -8,7 +9,7 @@ struct HomeSimulationTests {
     @Test("tasks keep to their data while nodes fail, leaders change and moves are abandoned")
     func seeds() {
         var kinds: Set<Home.Place.Kind> = []
-        for seed in 1...100 as ClosedRange<UInt64> {
+        for seed: UInt64 in Seeds.of(1...100, atLeast: 15) {
             var plan = ClusterPlan()
             (plan.seed, plan.nodes, plan.tasks, plan.isWild, plan.hasVolumes) = (
                 seed, 5, 20, true, true

@@ -4,6 +4,7 @@ import SwarmCore
 struct ClusterAgent: Sendable {
     let id: NodeID
     let name: String
+    var version = SimulatedVersion.current
     var isUp = true
     /// Whether it reaches the managers.
     var isLinked = true

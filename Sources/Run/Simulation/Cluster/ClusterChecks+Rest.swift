@@ -18,6 +18,7 @@ extension ClusterChecks {
         }
         for agent in world.agents { check(agent, state) }
         checkAddresses(state)
+        checkVersions(state)
     }
 
     // MARK: Services
@@ -38,6 +39,7 @@ extension ClusterChecks {
         )
         let serving = service.mayPassOver ? standing.withoutPassedOver : standing
         switch service.spec.mode {
+        case _ where service.hasSchedule: checkLastRun(of: service, state)
         case .replicated(let replicas): checkSlots(service, serving, Int(replicas))
         case .global: checkNodes(service, serving, state)
         case .replicatedJob(_, let completions):

@@ -33,6 +33,14 @@ package struct ClusterChecks: Sendable {
         /// The tasks on the nodes match the state.
         case nodesAgree
         case comesToRest
+        /// A scheduled job runs once when it is due, and not while its last run goes on.
+        case scheduleKept
+        /// No new task is placed before the service that it waits for is up.
+        case orderKept
+        /// A task with a limited port goes only to a node that obeys the limit.
+        case limitsObeyed
+        /// Once all nodes are upgraded, the swarm has the newest rules.
+        case versionsCurrent
     }
 
     package struct Violation: Sendable {
@@ -79,6 +87,9 @@ package struct ClusterChecks: Sendable {
         by command: Command,
         _ origin: ClusterLog.Origin
     ) {
+        if case .setJobStatus(let job, let status) = command, case .leader(let state) = origin {
+            checkRun(of: job, status, state)
+        }
         for change in changes where violation == nil {
             switch change.content {
             case .task(let step): note(step.old?.value, step.new?.value, origin)
@@ -152,6 +163,7 @@ package struct ClusterChecks: Sendable {
             subjects
         )
         checkHome(of: task, on: id, state)
+        checkLabels(of: task, on: node, state)
         if let crowd = count.crowd(task, on: id) { fail(.placementAllowed, crowd, subjects) }
     }
 
@@ -193,6 +205,7 @@ package struct ClusterChecks: Sendable {
                 guard let known = basis.node(node.id),
                     PlacementJudge.flaw(of: known, for: service.spec.task) == nil,
                     PlacementJudge.flaw(of: node, for: service.spec.task) == nil,
+                    known.level >= .labels || service.spec.annotations.portLimits.isEmpty,
                     couldHold(service, known, state)
                 else { continue }
                 fail(

@@ -29,6 +29,10 @@ package struct ClusterPlan: Hashable, Sendable {
     package var isWild = false
     /// Whether services have local volumes, which users move.
     package var hasVolumes = false
+    /// Whether a wild seed also chooses volumes, mixed versions and the labels that Waggle adds.
+    package var hasExtras = true
+    /// Whether nodes begin with earlier versions, and are upgraded during the run.
+    var hasMixedVersions = false
 
     package init() {}
 

@@ -9,7 +9,6 @@ extension ClusterWorld {
         guard let id = ClusterID("cluster"), let mesh = NetworkID("ingress"),
             let own = NetworkID("network-1")
         else { return }
-        if plan.hasVolumes { store = ClusterStore(ClusterState(applied: .zero, rules: .homes)) }
         var cluster = NewCluster(id: id)
         cluster.spec.annotations.labels["waggle.strategy"] = plan.strategy.rawValue
         var ingress = NetworkSpec(name: "ingress")
@@ -30,9 +29,12 @@ extension ClusterWorld {
             spec.annotations.name = name
             spec.annotations.labels["zone"] = ["a", "b", "c"][number % 3]
             spec.membership = .accepted
-            commands.append(.createNode(id, spec, Certificate(), .worker))
-            commands.append(.describeNode(id, Self.description(of: name)))
+            if plan.hasMixedVersions, number == 1 { spec.desiredRole = .manager }
+            agents[number - 1].version = firstVersion(at: number - 1)
+            commands.append(.createNode(id, spec, Certificate(), spec.desiredRole))
+            commands += announcement(at: number - 1)
         }
+        store = ClusterStore(ClusterState(applied: .zero, rules: agents[0].version.rules))
         propose(commands, at: time, .user(nil))
         advance(to: now + 3_000_000_000)
         elect()
@@ -44,18 +46,6 @@ extension ClusterWorld {
         for number in 1...max(1, plan.services) {
             ask(.create(ClusterPlan.serviceName(number), replicas: plan.replicas(of: number)))
         }
-    }
-
-    private static func description(of name: String) -> NodeDescription {
-        var description = NodeDescription()
-        description.hostname = name
-        description.platform = Platform()
-        description.platform?.os = "linux"
-        description.platform?.architecture = "amd64"
-        description.resources = Resources()
-        description.resources?.nanoCPUs = ClusterPlan.nodeNanoCPUs
-        description.resources?.memoryBytes = ClusterPlan.nodeMemoryBytes
-        return description
     }
 
     func scheduleEvents() {
@@ -77,6 +67,9 @@ extension ClusterWorld {
         let gap = timings.gapMilliseconds
         schedule(.mischief, in: generator.within(1...(2 * gap)) * 1_000_000)
         if plan.hasVolumes { moveHomes() }
+        if extras.isLucky(percent: 30), let place = extras.pick(Array(agents.indices)) {
+            upgrade(place)
+        }
         guard let action = ClusterMischief.next(in: self, &generator) else { return }
         note(.event(action))
         strike(action)
@@ -241,6 +234,7 @@ extension ClusterWorld {
         spec.annotations.name = name
         spec.mode = .replicated(replicas: replicas)
         ServiceFashion.dress(&spec, in: plan, &generator)
+        addLabels(to: &spec)
         return .createService(id, spec)
     }
 
@@ -252,6 +246,7 @@ extension ClusterWorld {
         isQuiet = true
         for place in agents.indices { bringBack(place) }
         if leader == nil { advance(to: now + 25_000_000_000) }
+        for place in agents.indices { upgrade(place) }
         for service in store.state.allServices where !service.isPendingDelete {
             let state = service.updateStatus?.state
             if state == .paused || state == .rollbackPaused { ask(.update(service.name)) }

@@ -33,6 +33,8 @@ package final class ClusterWorld {
     package var meddle: (Command) -> Command? = { $0 }
 
     var generator: SeededGenerator
+    /// Chooses for `ClusterPlan.hasExtras`, so that a seed without them repeats its run.
+    var extras: SeededGenerator
     let timings: ClusterTimings
     var queue = ClusterQueue()
 
@@ -74,6 +76,11 @@ package final class ClusterWorld {
         timings = ClusterTimings(isWild: plan.isWild, &generator)
         var plan = plan
         if plan.isWild { timings.resize(&plan, &generator) }
+        extras = SeededGenerator(seed: plan.seed)
+        if plan.isWild, plan.hasExtras {
+            plan.hasVolumes = extras.isLucky(percent: 25) || plan.hasVolumes
+            plan.hasMixedVersions = extras.isLucky(percent: 35)
+        }
         self.plan = plan
         self.generator = generator
         checks.isSpread = plan.strategy == .spread
@@ -135,6 +142,7 @@ package final class ClusterWorld {
             advance(to: now + 10_000_000_000)
             isInsisting = now > begun + Self.restSecondsMax * 500_000_000
             mend()
+            if now > begun + Self.quietSeconds * 500_000_000 { removeBlockedOrders() }
             if now > begun + Self.restSecondsMax * 1_000_000_000 {
                 let last = lines.last
                 checks.fail(.comesToRest, "still busy after \(Self.restSecondsMax) s: \(last)", [])
