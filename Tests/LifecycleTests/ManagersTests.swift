@@ -1,4 +1,5 @@
 import Node
+import Seeds
 import Testing
 
 @testable import SwarmCore
@@ -21,8 +22,8 @@ struct ManagersTests {
 
     @Test("a swarm keeps its promises while its managers fail and change")
     func frequent() {
-        let three = ([1, 2, 3, 4, 5, 23] as [UInt64]).map { world($0) }
-        let five = ([1, 2, 3, 4] as [UInt64]).map { world($0, managers: 5, nodes: 8) }
+        let three = Seeds.of([1, 2, 3, 4, 5, 23] as [UInt64], atLeast: 4).map { world($0) }
+        let five = Seeds.of([1, 2, 3, 4] as [UInt64]).map { world($0, managers: 5, nodes: 8) }
         let figures = SwarmWorld.run(three + five)
         for fault in SwarmPlan.faults(managers: 3) { #expect(figures[fault.rawValue] ?? 0 > 0) }
         let names = ["leaders", "answered", "unanswered", "forwarded", "restored", "down", "left"]
@@ -31,7 +32,7 @@ struct ManagersTests {
 
     @Test("a node that is promoted on a full disk votes only once its role is stored")
     func promotedOnFullDisk() throws {
-        for seed in 1...3 as ClosedRange<UInt64> {
+        for seed: UInt64 in Seeds.of(1...3) {
             let world = world(seed) { $0.faultMilliseconds = 1 << 40 }
             world.begin()
             let place = try #require(world.machines.firstIndex { $0.role == .worker })
@@ -60,7 +61,7 @@ struct ManagersTests {
     func clocks() {
         // The first one found a bug once.
         let figures = SwarmWorld.run(
-            ([13, 1, 2, 3, 4, 5, 6] as [UInt64]).map {
+            Seeds.of([13, 1, 2, 3, 4, 5, 6] as [UInt64]).map {
                 world($0) {
                     $0.faultMilliseconds = 40_000
                     $0.seconds = 600
@@ -72,7 +73,7 @@ struct ManagersTests {
 
     @Test("a change of the leader restarts no task, and requests are answered again within 4 s")
     func leaders() throws {
-        for seed in 1...3 as ClosedRange<UInt64> {
+        for seed: UInt64 in Seeds.of(1...3) {
             // Without further faults in this time.
             let world = world(seed, managers: 5, nodes: 5) { $0.faultMilliseconds = 1 << 40 }
             world.begin()
@@ -94,7 +95,7 @@ struct ManagersTests {
 
     @Test("nodes read each other's gossip while each leader replaces its keys and is killed")
     func keys() throws {
-        for seed in 1...3 as ClosedRange<UInt64> {
+        for seed: UInt64 in Seeds.of(1...3) {
             let world = world(seed, managers: 3, nodes: 5) { $0.faultMilliseconds = 1 << 40 }
             world.begin()
             for count in 1...4 {
@@ -113,7 +114,7 @@ struct ManagersTests {
 
     @Test("a leader whose calendar is years ahead does not move the swarm's time")
     func wrongCalendar() throws {
-        for seed in 1...3 as ClosedRange<UInt64> {
+        for seed: UInt64 in Seeds.of(1...3) {
             let world = world(seed, nodes: 3) { $0.faultMilliseconds = 1 << 40 }
             world.begin()
             world.machines[1].clockError += 10 * 365 * 86_400 * 1_000_000_000
@@ -131,7 +132,7 @@ struct ManagersTests {
 
     @Test("newer rules begin once the last manager has the build that knows them")
     func upgrade() {
-        for seed in 1...3 as ClosedRange<UInt64> {
+        for seed: UInt64 in Seeds.of(1...3) {
             let world = world(seed, nodes: 4) {
                 $0.faultMilliseconds = 1 << 40
                 $0.isUpgrade = true

@@ -1,15 +1,8 @@
-import FoundationEssentials
+import Seeds
 import Testing
 
-/// `WAGGLE_SEEDS=FIRST-LAST` runs other seeds.
 @Suite("Simulated swarms with an operator")
 struct OperatorTests {
-    private static var seeds: [UInt64] {
-        let given = ProcessInfo.processInfo.environment["WAGGLE_SEEDS"] ?? ""
-        let ends = given.split(separator: "-").compactMap { UInt64($0) }
-        return Array(ends.count == 2 && ends[0] <= ends[1] ? ends[0]...ends[1] : 1...12)
-    }
-
     private func world(_ seed: UInt64, defect: SwarmDefect? = nil) -> SwarmWorld {
         var plan = SwarmPlan()
         plan.seed = seed
@@ -23,12 +16,22 @@ struct OperatorTests {
     @Test("whatever commands overlap and crash, the manual's procedures end in a healthy swarm")
     func operations() {
         var figures: [String: Int] = [:]
-        for seed in Self.seeds { figures.merge(SwarmWorld.run([world(seed)])) { $0 + $1 } }
+        for seed: UInt64 in Seeds.of(1...12, atLeast: 6) {
+            figures.merge(SwarmWorld.run([world(seed)])) { $0 + $1 }
+        }
         let commands = ["create", "join", "leave", "unlock", "recover", "restore", "reconnect"]
         for name in commands.map({ "\($0) done" }) + ["role", "backups", "new roots", "minorities"]
         {
             #expect(figures[name] ?? 0 > 0, "\(name)")
         }
+    }
+
+    @Test("a new leader whose certificate of the new root was lost on its way asks for it again")
+    func lostCertificate() {
+        let world = world(158)
+        world.run()
+        world.expectSound()
+        #expect(world.figures["new roots"] ?? 0 > 0)
     }
 
     @Test(

@@ -1,3 +1,4 @@
+import Seeds
 import Testing
 
 @Suite("Simulated swarms")
@@ -32,7 +33,7 @@ struct SwarmTests {
 
     @Test("the tasks of a lost node run elsewhere within 20 s")
     func takeover() {
-        let figures = run([17, 31, 154, 199]) {
+        let figures = run(Seeds.of([17, 31, 154, 199])) {
             $0.faultMilliseconds = 40_000
             $0.seconds = 600
         }

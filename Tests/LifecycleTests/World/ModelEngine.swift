@@ -34,10 +34,18 @@ struct ModelEngine {
     /// Tasks whose container runs.
     var running: Set<TaskID> { Set(containers.values.filter(\.isRunning).map(\.task)) }
 
-    /// All containers end with the machine.
+    /// All running containers end with the machine.
     mutating func crash() {
-        for name in containers.keys { containers[name]?.state = .exited(code: 137, cause: "") }
+        for (name, container) in containers where container.isRunning {
+            containers[name]?.state = .exited(code: 137, cause: "")
+        }
         events = []
+    }
+
+    /// The command of a task exits with 0.
+    mutating func complete(_ task: SwarmTask) {
+        guard containers[task.displayName]?.isRunning == true else { return }
+        set(task.displayName, .exited(code: 0, cause: ""))
     }
 
     mutating func perform(_ step: Work.Step, _ id: TaskID, _ task: SwarmTask?) -> Work.StepEnd {

@@ -66,7 +66,8 @@ extension SwarmWorld {
         for machine in machines {
             for task in machine.engine.running.sorted() {
                 let known = state.task(task)
-                if known?.desired != .running || known?.node != machine.node {
+                let wanted: TaskState = known?.service == SwarmExtras.job ? .complete : .running
+                if known?.desired != wanted || known?.node != machine.node {
                     return "\(machine.name) still runs task \(task)"
                 }
             }

@@ -2,6 +2,8 @@ import Base
 import Node
 import SwarmCore
 
+@testable import Simulation
+
 /// A machine of a simulated swarm: its containers, its daemon, and what the daemon has stored.
 final class SwarmMachine {
     /// The state directory, except for a manager's log.
@@ -25,8 +27,7 @@ final class SwarmMachine {
     let name: String
     /// How many nanoseconds its calendar is ahead.
     var clockError: Int64
-    /// The newest rules that its build knows.
-    var rules: RulesVersion
+    var version: SimulatedVersion
     var engine = ModelEngine()
     var folder = Folder()
     var disk = Disk()
@@ -46,10 +47,10 @@ final class SwarmMachine {
     /// Tasks that were replaced while the node was away, and have to stop.
     var replaced: Set<TaskID> = []
 
-    init(_ name: String, clockError: Int64, rules: RulesVersion) {
+    init(_ name: String, clockError: Int64, version: SimulatedVersion) {
         self.name = name
         self.clockError = clockError
-        self.rules = rules
+        self.version = version
     }
 
     /// Makes this the machine's only address.
@@ -60,6 +61,7 @@ final class SwarmMachine {
         addresses?.replacement = address
     }
 
+    var rules: RulesVersion { version.rules }
     var node: NodeID? { folder.member?.id }
     var role: NodeRole { folder.member?.role ?? .worker }
     var isDaemonUp: Bool { daemon != nil }

@@ -104,6 +104,7 @@ extension SwarmWorld {
         }
         checkTime(stamp.time, after: before)
         logs.histories[log]?.newest = manager.store.state
+        checkRun(from: before, to: manager.store.state)
         if plan.hasOperators { return results }
         if state.rulesVersion != before.rulesVersion { checkRules() }
         for case .setNodeStatus(let id, let status) in commands where status.state == .down {

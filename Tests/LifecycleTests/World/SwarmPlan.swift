@@ -1,5 +1,3 @@
-import SwarmCore
-
 /// The size of a simulated swarm, and for how long it meets faults.
 struct SwarmPlan: Hashable, Sendable {
     var nodes = 5
@@ -20,8 +18,6 @@ struct SwarmPlan: Hashable, Sendable {
     var hasFullDisks = false
     var defect: SwarmDefect?
     var seed: UInt64 = 1
-
-    var firstRules: RulesVersion { isUpgrade ? RulesVersion(0) : .first }
 
     /// The faults that a swarm with this number of managers can meet.
     static func faults(managers: Int) -> [SwarmFault] {

@@ -56,6 +56,7 @@ extension SwarmWorld {
         if case .reached = packet { send(up: .opened, on: id) }
         if daemon.call?.link == id { return hear(packet, place) }
         guard daemon.link == id else { return }
+        checkKnown(packet, to: machines[place])
         switch packet {
         case .reached: feed(.reached, to: place)
         case .opened: feed(.opened, to: place)
@@ -110,7 +111,9 @@ extension SwarmWorld {
             store(on: machine, hasTasks: false, isComplete: true) {
                 ($0.swarm, $0.assignment) = (orders.swarm, orders.assignment)
             }
-        case .publish(let orders): daemon.orders = orders
+        case .publish(let orders):
+            daemon.orders = orders
+            checkLimits(in: orders, on: machine)
         case .work(.list(let number)):
             post(.work(.listed(number, machine.engine.listed)), to: place)
         case .work(.survey): post(.work(.surveyed(machine.engine.survey)), to: place)
@@ -130,7 +133,7 @@ extension SwarmWorld {
             break
         case .network(let job): post(.network(.ended(job, .success(nil))), to: place)
         case .look:
-            var facts = NodeFacts(machine: Self.description(of: machine.name))
+            var facts = NodeFacts(machine: machine.version.description(of: machine.name))
             facts.whole = facts.machine
             facts.addresses = machine.addresses
             if machine.disk.isFull { facts.problem = "its disk is full" }
@@ -142,7 +145,11 @@ extension SwarmWorld {
     private func perform(_ output: NodeSession.Output, _ daemon: SwarmDaemon, _ place: Int) {
         switch output {
         case .connect(let manager): daemon.link = connect(place, to: manager, as: daemon.identity)
-        case .send(let message):
+        case .send(var message):
+            if case .hello(var hello) = message {
+                hello.level = machines[place].version.level
+                message = .hello(hello)
+            }
             if case .report(let number, let statuses) = message {
                 daemon.report = (number, statuses)
             }
@@ -197,18 +204,6 @@ extension SwarmWorld {
         return Array("\(machines[place].name)-\(machines[place].requests)".utf8)
     }
 
-    private static func description(of name: String) -> NodeDescription {
-        var description = NodeDescription()
-        description.hostname = name
-        description.platform = Platform()
-        description.platform?.os = "linux"
-        description.platform?.architecture = "amd64"
-        description.resources = Resources()
-        description.resources?.nanoCPUs = 8_000_000_000
-        description.resources?.memoryBytes = 16 << 30
-        return description
-    }
-
     // MARK: The container engine
 
     private func duration(of step: Work.Step) -> UInt64 {
@@ -227,8 +222,13 @@ extension SwarmWorld {
         let end = machine.engine.perform(step.step, step.id.task, step.task)
         if let problem = machine.engine.problem { fail("\(machine.name): \(problem)") }
         if isCurrent { feed(.node(.work(.ended(step.id, end))), to: step.machine) }
-        for event in machine.engine.events { post(.work(event), to: step.machine) }
-        machine.engine.events = []
+        if case .start = step.step, let task = step.task { didStart(task, on: step.machine) }
+        postEvents(of: step.machine)
+    }
+
+    func postEvents(of place: Int) {
+        for event in machines[place].engine.events { post(.work(event), to: place) }
+        machines[place].engine.events = []
     }
 }
 

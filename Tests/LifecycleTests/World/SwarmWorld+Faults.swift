@@ -19,6 +19,7 @@ extension SwarmWorld {
             origin: ModelLog.identity,
             newest: firstState
         )
+        managers[0].store = ClusterStore(firstState)
         startManager()
         let (cluster, networks) = newSwarm()
         propose([.createCluster(cluster)] + networks, .user, by: managers[0])
@@ -35,7 +36,9 @@ extension SwarmWorld {
             container.image = "app:1"
             spec.task.runtime = .container(container)
             if number == 1 { spec.endpoint = Self.endpoint(port: 8_080) }
+            extras.label(&spec)
             submit([.createService(id, spec)])
+            if number == 1, extras.hasSchedule { createJob(like: spec) }
         }
     }
 
@@ -59,25 +62,33 @@ extension SwarmWorld {
     }
 
     private func updateService() {
-        guard let service = generator.pick(state.allServices) else { return }
+        guard let service = generator.pick(state.allServices.filter { !$0.hasSchedule }) else {
+            return
+        }
         var spec = service.spec
         if generator.isLucky(percent: 25) {
             let port = generator.within(8_080...8_084)
             spec.endpoint = spec.hasIngressPort ? nil : Self.endpoint(port: UInt32(port))
         } else if generator.isLucky(percent: 50) {
-            spec.mode = .replicated(replicas: generator.within(0...(2 * plan.replicas)))
+            let least: UInt64 = extras.hasOrder && service.name == SwarmExtras.awaited ? 1 : 0
+            spec.mode = .replicated(replicas: generator.within(least...(2 * plan.replicas)))
         } else {
             var container = ContainerSpec()
             container.image = "app:\(generator.below(1_000))"
             spec.task.runtime = .container(container)
         }
+        extras.label(&spec)
         submit([.updateService(service.id, service.meta.version, spec)])
     }
 
     /// Promotes or demotes a node, so that the number of managers stays about the same.
     private func changeDesiredRole(_ place: Int) {
         guard let node = machines[place].node.flatMap({ state.node($0) }) else { return }
-        let count = state.allNodes.count { $0.spec.desiredRole == .manager }
+        // A promoted node that is too old for the swarm replaces no manager.
+        let tooOld = machines.filter { $0.rules < state.rulesVersion || $0.version == .oldest }
+        let count = state.allNodes.count { other in
+            other.spec.desiredRole == .manager && !tooOld.contains { $0.node == other.id }
+        }
         let isManager = node.spec.desiredRole == .manager
         guard isManager ? count >= plan.managers : count <= plan.managers else { return }
         submit([node.update(role: isManager ? .worker : .manager)])
@@ -137,7 +148,9 @@ extension SwarmWorld {
         checks.faults += 1
         switch fault {
         case .update, .manager, .cut, .mute, .disk, .role: break
-        case .kill: killDaemon(place)
+        case .kill:
+            killDaemon(place)
+            if extras.hasMixedVersions { machine.version = .current }
         case .crash:
             killDaemon(place)
             machine.engine.crash()

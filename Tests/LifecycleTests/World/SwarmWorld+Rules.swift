@@ -2,10 +2,16 @@ import Base
 import Raft
 import SwarmCore
 
-/// Managers of two builds, of which the earlier one does not know the newest rules.
+@testable import Simulation
+
+/// Nodes of several versions, of which the earlier ones know fewer rules and messages.
 extension SwarmWorld {
     /// The state before the first entry.
-    var firstState: ClusterState { ClusterState(applied: .zero, rules: plan.firstRules) }
+    ///
+    /// Managers raise its rules, as real ones do; a single one is no node, and cannot.
+    var firstState: ClusterState {
+        plan.managers == 1 ? ClusterState(applied: .zero, rules: .newest) : ClusterState()
+    }
 
     /// Whether the swarm goes by the rules of the newest build.
     var hasNewestRules: Bool { state.rulesVersion == .newest }
@@ -23,8 +29,41 @@ extension SwarmWorld {
     func install(isNewest: Bool, on place: Int) {
         note("\(machines[place].name) gets \(isNewest ? "the newest" : "the earlier") build")
         killDaemon(place)
-        machines[place].rules = isNewest ? .newest : plan.firstRules
+        machines[place].version = isNewest ? .current : SimulatedVersion.earlier[0]
         startDaemon(place)
+    }
+
+    /// Gives the first managers one earlier version, and the others any.
+    func mixVersions() {
+        figures["mixed"] = 1
+        let first = generator.pick(SimulatedVersion.earlier)
+        for (place, machine) in machines.enumerated() {
+            let any = generator.pick(SimulatedVersion.earlier + [.current])
+            machine.version = (place < plan.managers ? first : any) ?? .current
+        }
+        if machines.count > plan.managers, !plan.hasOperators { machines.last?.version = .oldest }
+    }
+
+    /// Upgrades the remaining machines, one after the other.
+    func finishUpgrade() {
+        for place in machines.indices where machines[place].version != .current {
+            advance(milliseconds: 10_000)
+            machines[place].version = .current
+            strike(.kill, place, for: 500)
+        }
+    }
+
+    /// What has not reached the current version in the state; nil if all has.
+    var outdated: String? {
+        guard hasNewestRules else { return "the swarm has rules \(state.rulesVersion.raw)" }
+        return machines.first { $0.node.flatMap(state.node)?.level != .current }
+            .map { "\($0.name) counts as an older node" }
+    }
+
+    /// Checks that a node gets no message at which its version would end the session.
+    func checkKnown(_ packet: SwarmPacket.Down, to machine: SwarmMachine) {
+        guard case .message(.leaving) = packet, machine.version.level < .networks else { return }
+        fail("\(machine.name) is too old to confirm a drain")
     }
 
     /// Checks that no manager has to stop at rules that its build does not know.

@@ -42,6 +42,7 @@ final class SwarmWorld {
     var logs = SwarmLogs()
     var links = Links()
     var checks = SwarmChecks()
+    var extras = SwarmExtras()
     private var queue: EventQueue
     private var events = Pool<Event>()
     private var actions: (count: Int, waiting: [Int: (SwarmWorld) -> Void]) = (0, [:])
@@ -83,7 +84,7 @@ final class SwarmWorld {
             SwarmMachine(
                 "node-\(place + 1)",
                 clockError: isAlone ? 0 : Int64(clocks.within(0...86_400)) * 1_000_000_000,
-                rules: plan.firstRules
+                version: plan.isUpgrade ? SimulatedVersion.earlier[0] : .current
             )
         }
         managers =
@@ -97,6 +98,7 @@ final class SwarmWorld {
 
     /// Runs the swarm from its first node to its recovery from the last fault.
     func run() {
+        chooseExtras()
         begin()
         schedule(.fault, at: now)
         if plan.hasOperators { operate() }
@@ -129,6 +131,8 @@ final class SwarmWorld {
             restore(place)
         }
         restoreManager()
+        finishUpgrade()
+        extras.quietSince = now
         for _ in 0..<Self.recoverySeconds where violation == nil {
             advance(milliseconds: 1_000)
             if problem == nil { return }
@@ -137,7 +141,9 @@ final class SwarmWorld {
     }
 
     /// What is not as it has to be in the end.
-    private var problem: String? { missing ?? surplus ?? unpublished ?? disagreement }
+    private var problem: String? {
+        missing ?? surplus ?? unpublished ?? disagreement ?? outdated ?? idleJob
+    }
 
     func fail(_ text: String) {
         if violation == nil {
