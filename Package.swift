@@ -332,8 +332,13 @@ let package = Package(
         tests("Overlay", ["Base", "Overlay"]),
         tests("DNSWire", ["Base", "DNSWire", "LDNS"]),
         tests("Gossip", ["Base", "Gossip", "GossipWire"]),
-        tests("Raft", ["Base", "Raft", "raft-trace"]),
-        tests("SwarmCore", ["Base", "Raft", "SwarmCore"]),
+        tests("Raft", ["Base", "Raft"]),
+        tests("RaftTrace", ["raft-trace"]),
+        tests("SwarmCore", ["Base", "DockerWire", "JSONWire", "ModelSwarm", "Raft", "SwarmCore"]),
+        tests(
+            "NodeCore",
+            ["Base", "DockerWire", "JSONWire", "ModelSwarm", "Names", "Node", "Overlay", "SwarmCore"]
+        ),
         tests("RaftWire", ["Base", "Raft", "RaftWire"]),
         tests("ClusterWire", ["Base", "ClusterWire", "Raft", "SwarmCore"]),
         tests("GossipWire", ["Base", "Gossip", "GossipWire"]),

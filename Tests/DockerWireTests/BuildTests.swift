@@ -5,47 +5,6 @@ import ModelSwarm
 import SwarmCore
 import Testing
 
-func testBuild(_ digit: Character, architecture: String = "amd64") throws -> ImageBuild {
-    try #require(ImageBuild("sha256:\(String(repeating: digit, count: 64)) \(architecture) 0"))
-}
-
-extension ModelSwarm {
-    /// A swarm whose nodes have this version.
-    static func current(_ names: [String] = ["a", "b", "c"]) throws -> ModelSwarm {
-        var swarm = try testSwarm(nodes: names)
-        for name in names { try swarm.describe(name) { $0.level = .current } }
-        return swarm
-    }
-
-    func id(_ name: String) throws -> NodeID { try #require(state.nodes(named: name).first).id }
-
-    mutating func describe(_ name: String, _ edit: (inout NodeDescription) -> Void) throws {
-        var description = try #require(state.node(id(name))?.description)
-        description.engine = description.engine ?? .init()
-        description.engine?.plugins = []
-        var plugin = NodeDescription.Plugin()
-        (plugin.kind, plugin.name) = ("Network", "overlay")
-        description.engine?.plugins = [plugin]
-        edit(&description)
-        _ = try propose([.describeNode(id(name), description)])
-    }
-
-    /// Creates or updates a service as `docker stack deploy` does; returns the warnings or the error.
-    @discardableResult
-    mutating func deploy(_ body: JSONValue, query: String = "") throws -> String {
-        let old = state.service(named: body["Name"]?.stringValue ?? "")
-        let target = old.map { "/services/\($0.id)/update?version=\($0.meta.version.raw)\(query)" }
-        let reply = try send("POST", target ?? "/services/create", body).json
-        return "\(reply?["message"] ?? reply?["Warnings"] ?? .null)"
-    }
-
-    func live(_ service: String) -> [SwarmTask] {
-        state.service(named: service).map {
-            state.tasks(of: $0.id).filter { $0.desired < .shutdown }
-        } ?? []
-    }
-}
-
 @Suite("Local builds")
 struct BuildTests {
     private static let stack = [JSONMember("Labels", ["com.docker.stack.namespace": "shop"])]

@@ -1,3 +1,4 @@
+import ModelSwarm
 import SwarmCore
 import Testing
 

@@ -1,5 +1,6 @@
 import DockerWire
 import JSONWire
+import ModelSwarm
 import Testing
 
 @Suite("Requests for an engine with an older API")

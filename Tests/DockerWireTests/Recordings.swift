@@ -1,7 +1,6 @@
 import DockerWire
 import Foundation
 import JSONWire
-import ModelSwarm
 import SwarmCore
 
 /// Requests of the `docker` command with dockerd's replies, from `fixtures/docker/api`.
@@ -53,42 +52,5 @@ enum Recordings {
             .deletingLastPathComponent()
         let file = folder.appending(path: "fixtures/docker/api/\(name).json")
         return try JSONValue(parsing: [UInt8](Data(contentsOf: file)))
-    }
-}
-
-extension ModelSwarm {
-    /// Sends a request as a client writes it.
-    mutating func send(
-        _ method: String,
-        _ target: String,
-        _ body: JSONValue? = nil,
-        auth: String? = nil
-    ) throws -> DockerReply {
-        let request: DockerRequest
-        do throws(DockerFault) {
-            request = try .init(method, target, body?.bytes ?? [], auth: auth)
-        } catch {
-            return .failure(error)
-        }
-        return try reply(to: request)
-    }
-}
-
-extension DockerRequest {
-    init(
-        _ method: String,
-        _ target: String,
-        _ body: [UInt8] = [],
-        auth: String? = nil
-    ) throws(DockerFault) {
-        let parts = URLComponents(string: target)
-        try self.init(
-            method: method,
-            path: (parts?.path ?? "").split(separator: "/").map { String($0) },
-            query: (parts?.queryItems ?? []).map { ($0.name, $0.value ?? "") },
-            contentType: body.isEmpty ? "" : "application/json",
-            registryAuth: auth,
-            body: body
-        )
     }
 }

@@ -4,34 +4,6 @@ import ModelSwarm
 import SwarmCore
 import Testing
 
-/// A body for `POST /services/create` with additions to its template and container.
-func serviceBody(
-    _ name: String,
-    image: String = "bb:latest",
-    mode: JSONValue = ["Replicated": ["Replicas": 2]],
-    container: [JSONMember] = [],
-    template: [JSONMember] = [],
-    others: [JSONMember] = []
-) -> JSONValue {
-    let inner = JSONValue.object([JSONMember("Image", .string(image))] + container)
-    let task = JSONValue.object([JSONMember("ContainerSpec", inner)] + template)
-    return .object(
-        [
-            JSONMember("Name", .string(name)), JSONMember("TaskTemplate", task),
-            JSONMember("Mode", mode),
-        ] + others
-    )
-}
-
-func testSwarm(nodes: [String] = ["node-a", "node-b"]) throws -> ModelSwarm {
-    var swarm = try ModelSwarm(
-        nodes: nodes,
-        start: Timestamp(nanoseconds: 1_795_422_474_000_000_000)
-    )
-    try swarm.run(seconds: 1)
-    return swarm
-}
-
 @Suite("Specs of services")
 struct SpecTests {
     @Test("a spec with everything that is carried out comes back as it was sent")

@@ -6,7 +6,7 @@ import SwarmCore
 import Testing
 
 /// The courier with nodes that answer at once, in virtual time.
-private struct World: ~Copyable {
+private struct CourierWorld: ~Copyable {
     var swarm: ModelSwarm
     var courier = ImageCourier()
     var now = Moment.zero
@@ -82,14 +82,14 @@ private struct World: ~Copyable {
 struct CourierTests {
     @Test("a swarm without builds asks each node once, and then rests")
     func idle() throws {
-        var world = try World()
+        var world = try CourierWorld()
         world.run(seconds: 3_600)
         #expect(world.surveyCount == 3 && world.courier.nextWake == nil)
     }
 
     @Test("each node with a task gets one copy at once")
     func copies() throws {
-        var world = try World()
+        var world = try CourierWorld()
         try world.deploy("1", on: nil)
         world.run(seconds: 0)
         #expect(try world.holders("1") == 3)
@@ -99,7 +99,7 @@ struct CourierTests {
 
     @Test("a build that runs only on its builder gets one spare, and another after a prune")
     func spare() throws {
-        var world = try World()
+        var world = try CourierWorld()
         try world.deploy("1", on: "a")
         world.run(seconds: 3)
         #expect(try world.holders("1") == 2)
@@ -110,7 +110,7 @@ struct CourierTests {
 
     @Test("a failed copy is shown and repeated with growing pauses, until it succeeds")
     func retries() throws {
-        var world = try World()
+        var world = try CourierWorld()
         let target = try world.swarm.id("b")
         world.failure = { $0.target == target ? "no space left" : nil }
         try world.deploy("1", on: "b")
@@ -125,7 +125,7 @@ struct CourierTests {
 
     @Test("a slow copy goes on, and one that hangs is begun again")
     func stalls() throws {
-        var world = try World()
+        var world = try CourierWorld()
         let target = try world.swarm.id("b")
         world.hanging = target
         try world.deploy("1", on: "b")
@@ -145,7 +145,7 @@ struct CourierTests {
 
     @Test("a build that no node has is reported, and found when a node has it again")
     func lost() throws {
-        var world = try World()
+        var world = try CourierWorld()
         try world.deploy("1", on: "b")
         let stocks = world.stocks
         world.stocks = [:]
@@ -161,7 +161,7 @@ struct CourierTests {
 
     @Test("the builds of the current and the previous spec stay, and older ones go")
     func cleanUp() throws {
-        var world = try World()
+        var world = try CourierWorld()
         for digit in "123" {
             try world.deploy(digit, on: nil)
             world.run(seconds: 5)
