@@ -123,6 +123,21 @@ struct HealingTests {
         }
     }
 
+    @Test("a command waits up to a minute for a manager to read its log", arguments: [8, 90])
+    func slowLog(seconds: UInt64) throws {
+        let (world, place) = try calm(.manager, isChosen: true)
+        let machine = world.machines[place]
+        machine.disk.readMilliseconds = seconds * 1_000
+        world.killDaemon(place)
+        world.checks.isQuiet = true
+        world.startDaemon(place)
+        world.advance(milliseconds: min(seconds, 60) * 1_000 - 100)
+        #expect(machine.daemon?.commands.isEmpty == false)
+        world.advance(milliseconds: 2_000)
+        #expect(machine.daemon?.commands.isEmpty == true)
+        #expect((world.view(of: place)?.state.allServices.count == 3) == (seconds < 60))
+    }
+
     @Test("a manager lists a lost quorum after ten seconds")
     func quorum() throws {
         let (world, place) = try calm(.manager, isChosen: true)

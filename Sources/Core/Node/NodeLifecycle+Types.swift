@@ -113,7 +113,7 @@ extension NodeLifecycle {
         static let ready: UInt64 = 3_000
         /// For the only manager to lead, the others to demote one, or a manager to answer.
         static let consensus: UInt64 = 10_000
-        /// For a recovered manager to read its log and lead.
+        /// For a manager to read its log, and for a recovered one to lead too.
         static let recovery: UInt64 = 60_000
         /// For containers to be removed, and the same while the container engine does not answer.
         static let removal: UInt64 = 60_000

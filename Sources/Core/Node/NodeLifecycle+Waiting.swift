@@ -7,7 +7,10 @@ extension NodeLifecycle {
     struct Waiter {
         let command: CommandID
         let goal: Goal
-        let limit: Moment
+        let since: Moment
+        var limit: Moment
+        /// Whether the node's own manager is reading its log, which does not count for the timeout.
+        var isReadingLog = false
     }
 
     enum Goal: Hashable {
@@ -34,15 +37,20 @@ extension NodeLifecycle {
     }
 
     mutating func wait(_ command: CommandID, for goal: Goal, at now: Moment) {
-        waiters.append(
-            Waiter(command: command, goal: goal, limit: now.advanced(milliseconds: goal.timeout))
-        )
+        let limit = now.advanced(milliseconds: goal.timeout)
+        waiters.append(Waiter(command: command, goal: goal, since: now, limit: limit))
     }
 
     mutating func answerWaiters(at now: Moment) {
         if waiters.isEmpty { return }
         var rest: [Waiter] = []
-        for waiter in waiters {
+        let isReadingLog = if case .startManager? = steps.running { problem == nil } else { false }
+        for var waiter in waiters {
+            if waiter.isReadingLog != isReadingLog {
+                let latest = waiter.since.advanced(milliseconds: Rules.recovery)
+                let usual = min(latest, now.advanced(milliseconds: waiter.goal.timeout))
+                (waiter.isReadingLog, waiter.limit) = (isReadingLog, isReadingLog ? latest : usual)
+            }
             if case .failed(_, let why) = phase {
                 put(.reply(waiter.command, waiter.goal == .started ? nil : NodeFault(.failed, why)))
             } else if isReached(waiter.goal) {

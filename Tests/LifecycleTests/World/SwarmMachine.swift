@@ -20,6 +20,8 @@ final class SwarmMachine {
         var isFull = false
         /// Whether these are used up too.
         var isLogFull = false
+        /// The time that a manager needs to read its log.
+        var readMilliseconds: UInt64 = 0
         /// The run of the node whose orders cannot be stored, and since when.
         var failedWrite: (boot: Int, generation: Int, since: Moment)?
     }

@@ -29,7 +29,9 @@ extension SwarmWorld {
             }
             ask(commands, .step(id), manager)
         default:
-            later(generator.within(1...30), on: place) { world, daemon in
+            var duration = generator.within(1...30)
+            if case .startManager = step { duration += machines[place].disk.readMilliseconds }
+            later(duration, on: place) { world, daemon in
                 world.end(
                     id,
                     Result { () throws(NodeFault) in try world.perform(step, daemon, place) },
