@@ -113,6 +113,7 @@ test-upgrade: build ## upgrade the managers of a swarm from the commit FROM whil
 
 test-churn: build ## let four nodes meet mixed faults for MINUTES while a user changes their swarm; SEED repeats a run; as root
 	@.ci/install peers
+	@.ci/tools
 	@Tests/Scripts/healing/churn.py $(RELEASE) $(MINUTES) $(SEED)
 
 steady: dependencies ## run the tests that match FILTER TIMES times, beside two busy loops

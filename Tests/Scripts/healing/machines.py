@@ -115,6 +115,7 @@ class Machine:
             run("mount", "-t", "tmpfs", "-o", f"size={size},mode=700", "tmpfs", folder)
         self.engine = subprocess.Popen(
             [ROOT / "fixtures/docker/engine", self.space, self.folder / "engine", "alone"],
+            env={**os.environ, "ENGINE": "newest" if number == 0 else ""},
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             text=True,
@@ -288,6 +289,7 @@ class Lab:
 @contextlib.contextmanager
 def laboratory(waggle: str, count: int) -> Iterator[Lab]:
     """Machines whose daemons run; after a failure, their logs stay."""
+    os.environ["PATH"] = f"{ROOT}/.build-tools/bin:{os.environ['PATH']}"
     missing = [name for name in ("dockerd", "docker", "busybox", "nft", "wg") if not shutil.which(name)]
     if os.geteuid() != 0 or missing or not os.access(waggle, os.X_OK):
         sys.exit(f"waggle: this needs root, the executable {waggle}, and the packages of `.ci/install peers`")

@@ -2,9 +2,9 @@
 # Nodes for the scenarios: node1 is the manager at 192.0.2.1, node2 a worker at 192.0.2.2. The scenario itself is a client
 # at 192.0.2.254, in a network namespace with no other interface, and `docker` talks to the manager.
 # A scenario whose settings.sh sets `machines` gets so many nodes, and no swarm; `engine_flags` are for dockerd.
-# `stores[N]` gives a node `podman`, or dockerd with `containerd`'s image store.
+# `stores[N]` gives a node `podman`, or the `newest` dockerd with containerd's image store, which is node1's default.
 declare images machines root waggle work
-declare -a daemons engines engine_flags stores
+declare -a daemons engines engine_flags stores=([1]=newest)
 
 on() { docker -H "unix://$work/$1/waggle.sock" "${@:2}"; }
 waggle_on() { WAGGLE_SOCKET=$work/$1/waggle.sock "$waggle" "${@:2}"; }
@@ -31,7 +31,7 @@ start_nodes() {
     ln -s "$work/1/engine/engine.sock" /run/docker.sock
     printf '%s\n' 'link set lo up' 'link add lan up type bridge' 'address add 192.0.2.254/24 dev lan' | ip -batch -
     echo "{\"cliPluginsExtraDirs\": [\"$root/.build-tools/bin\"]}" > "$work/config.json"
-    export DOCKER_HOST=unix://$work/1/waggle.sock DOCKER_CONFIG=$work
+    export DOCKER_HOST=unix://$work/1/waggle.sock DOCKER_CONFIG=$work DOCKER_BUILDKIT=1
     for n in $(seq "${machines:-2}"); do
         mkdir "$work/$n" "/run/state$n"
         mount -t tmpfs -o size=512m,mode=700 state "/run/state$n"
@@ -40,10 +40,7 @@ start_nodes() {
         engine=("$root/fixtures/docker/engine" "node$n" "$work/$n/engine" networks "${engine_flags[@]}")
         case ${stores[n]:-} in
             podman) engine=("$root/fixtures/docker/podman" "node$n" "$work/$n/engine") ;;
-            containerd)
-                echo '{"features": {"containerd-snapshotter": true}}' > "$work/$n/daemon.json"
-                engine+=(--config-file "$work/$n/daemon.json" --storage-driver native)
-                ;;
+            newest) engine=(env ENGINE=newest "${engine[@]}") ;;
         esac
         "${engine[@]}" < <(tail -f --pid $$ "$work/$n/orders") &> "$work/$n/ready" &
         engines[n]=$!
@@ -51,6 +48,7 @@ start_nodes() {
         ip link add "port$n" up master lan type veth peer name eth0 netns "node$n"
         printf '%s\n' "address add 192.0.2.$n/24 dev eth0" 'link set eth0 up' | ip -n "node$n" -batch -
         start_daemon "$n"
+        [ "${stores[n]:-}" != newest ] || check "node$n has containerd's image store" prints io.containerd.snapshotter on "$n" info
     done
     [ -z "${machines:-}" ] || return 0
     check "the swarm is created" docker swarm init --advertise-addr 192.0.2.1

@@ -9,8 +9,8 @@ timeout 20m docker-registry serve "$work/registry.yml" &> "$work/registry.log" &
 registry=$!
 trap 'kill "$registry"; stop_nodes' EXIT
 
-check "the swarm is created" docker swarm init --advertise-addr 192.0.2.1
-for n in 2 3; do check "node$n joins" on "$n" swarm join --token "$(docker swarm join-token -q manager)" 192.0.2.1:2377; done
+check "the swarm is created" on 2 swarm init --advertise-addr 192.0.2.2
+for n in 1 3; do check "node$n joins" on "$n" swarm join --token "$(on 2 swarm join-token -q manager)" 192.0.2.2:2377; done
 eventually "all are managers" prints '^3$' sh -c 'docker node ls | grep -cE "Ready +Active +(Leader|Reachable)"'
 
 mkdir "$work/app"

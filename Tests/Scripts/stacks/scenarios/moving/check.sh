@@ -2,9 +2,10 @@
 # Three dockerds move from their own swarm to Waggle, go back, and move again with interruptions.
 #
 # With DOCKERD=system they are the machine's own dockerd; otherwise the current one, and their swarm is locked.
+# Then node1 has the newest, with containerd's image store.
 # With ROLE=manager all three are managers; that needs DOCKERD=system, because only node1 is unlocked.
 # shellcheck disable=SC2016 # The containers expand the variables of their commands.
-declare waggle work
+declare root waggle work
 declare -a engines inits
 
 mkdir "$work"/{bin,runs}
@@ -27,6 +28,7 @@ tar -C "$work/box" -cf "$work/box.tar" .
 trap 'kill -KILL "${inits[@]}" "${engines[@]}"; wait 2> /dev/null; rm -rf "$work"' EXIT
 for n in 1 2 3; do
     mkdir -p "$work/$n/files"
+    [ "$n$lock" != 1--autolock ] || ln -s "$root/.build-tools/newest" "$work/1/newest"
     ln -s waggle.log "$work/$n/log"
     echo '{"insecure-registries": ["192.0.2.254:5000"], "default-address-pools": [{"base": "192.168.208.0/20", "size": 24}]}' > "$work/$n/daemon.json"
     unshare --mount --net --uts --pid --fork --mount-proc --kill-child ./machine "node$n" "$work/$n" 2> /dev/null &
