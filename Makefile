@@ -4,7 +4,7 @@
 SHELL := /bin/bash
 CONFIGURATION := .ci/swift-format.json
 RELEASE := .build/release/waggle
-TESTS := .build-tests/debug/wagglePackageTests.xctest --testing-library swift-testing
+TESTS := .build-debug/debug/wagglePackageTests.xctest --testing-library swift-testing
 
 # The seconds each fuzz target runs.
 SECONDS_PER_TARGET ?= 60
@@ -54,7 +54,7 @@ SEEDS ?= 2000
 # intermediate code refuses. What comes of it runs.
 WITHOUT_VERIFIER := -Xswiftc -Xfrontend -Xswiftc -disable-llvm-verify
 
-.PHONY: help run demo deb test test-peers test-release test-machine test-stacks test-upgrade test-churn steady bench soak cluster-soak managers-soak scale ring simulate mutations fuzz asan tsan format lint build dependencies install clean
+.PHONY: help run demo deb test test-all check-release test-peers test-release test-machine test-stacks test-upgrade test-churn steady bench soak cluster-soak managers-soak scale ring simulate mutations fuzz asan tsan format lint build dependencies install clean
 
 ##@ Build and run
 
@@ -86,11 +86,17 @@ help: ## list these targets
 
 ##@ Test
 
-test: dependencies ## build and run the tests of every change; SUITE=Overlay builds and runs one suite
-	@.ci/tests $(if $(SUITE),suite '$(SUITE)' '$(FILTER)',test)
+test: dependencies ## build and run the quick tests; SUITE=Overlay builds and runs one suite
+	@.ci/tests $(if $(SUITE),suite '$(SUITE)' '$(FILTER)',quick)
+
+test-all: dependencies ## the quick tests, the simulators and the suites with sockets, with all seeds
+	@.ci/tests all
+
+check-release: ## what a release needs beyond .ci/run: all seeds, the package, fuzzing, mutations, stacks, upgrade, churn; as root
+	@WAGGLE_STRICT=1 $(MAKE) --no-print-directory --keep-going --jobs 1 SECONDS_PER_TARGET=10 \
+		test-all test-release fuzz mutations test-stacks test-upgrade test-churn
 
 test-peers: ## tests with real processes, and with serf, memberlist, dockerd, podman and other resolvers
-	@.ci/install peers
 	@.ci/tests peers
 
 test-release: ## tests of the optimised executable and its package: counts, floods, scale
@@ -116,7 +122,7 @@ test-churn: build ## let four nodes meet mixed faults for MINUTES while a user c
 	@.ci/tools
 	@Tests/Scripts/healing/churn.py $(RELEASE) $(MINUTES) $(SEED)
 
-steady: dependencies ## run the tests that match FILTER TIMES times, beside two busy loops
+steady: dependencies ## run the quick tests and those with sockets, or those that match FILTER, TIMES times beside four busy loops
 	@.ci/tests steady '$(FILTER)' $(TIMES)
 
 mutations: build ## put known mistakes into copies of Raft and TableSync; report whether SEEDS find them
@@ -141,13 +147,13 @@ bench: build ## measure Waggle beside the programs it replaces
 	@WAGGLE_BIN="$(CURDIR)/$(RELEASE)" .ci/bench
 
 soak: build ## send a daemon as many queries as QUESTIONS; report the replies and its memory
-	WAGGLE_WITH=release WAGGLE_SUITE=Release .ci/build tests --build-tests
+	WAGGLE_WITH=release WAGGLE_SUITE=Release .ci/build debug --build-tests
 	WAGGLE_BIN="$(CURDIR)/$(RELEASE)" WAGGLE_SOAK_QUESTIONS=$(QUESTIONS) nice -n 19 \
 		$(TESTS) --filter '^ReleaseTests\.SoakTests'
 
 cluster-soak: build ## kill three managers in processes of their own CYCLES times while clients write; report what was lost
 	WAGGLE_WITH=peers .ci/build release --product KeyValueService
-	WAGGLE_WITH=peers WAGGLE_SUITE=Cluster .ci/build tests --product wagglePackageTests
+	WAGGLE_WITH=peers WAGGLE_SUITE=Cluster .ci/build debug --product wagglePackageTests
 	WAGGLE_KEY_VALUE_BIN="$(CURDIR)/.build/release/KeyValueService" WAGGLE_CLUSTER_CYCLES=$(CYCLES) nice -n 10 \
 		$(TESTS) --filter '^ClusterTests\.KillTests'
 

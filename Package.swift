@@ -20,8 +20,25 @@ let house: [SwiftSetting] = [
 /// `Span`-returning views need `@_lifetime`, which is still behind a flag; Wire and System only.
 let views: [SwiftSetting] = house + [.enableExperimentalFeature("Lifetimes")]
 
-/// What a build has beyond the product and its quick tests, by the words of `WAGGLE_WITH`: `peers` and
-/// `release` are the tests of these levels, `benchmarks` and `fuzz` what their scripts run, `optimised` cores.
+/// The level of each suite: `quick` is `make test`, and `full` is what `make test-all` adds.
+let levels = [
+    "quick": [
+        "Base", "ClusterWire", "DNSWire", "DockerWire", "Gossip", "GossipWire", "House", "JSONWire",
+        "JournalWire", "Names", "Node", "NodeCore", "Overlay", "Raft", "RaftWire", "Routes",
+        "SwarmCore",
+    ],
+    "full": [
+        "Agent", "ClusterPort", "Daemon", "GossipNode", "HTTPAPI", "HTTPClient", "InProcess",
+        "Journal", "LDNS", "Lifecycle", "LinuxSystem", "Manager", "NameServer", "OpenSSL",
+        "RaftNode", "RaftTrace", "Simulation", "Waggle",
+    ],
+    "peers": ["Cluster", "Peer"],
+    "release": ["Release"],
+]
+
+/// What a build has beyond the product and the first two levels, by the words of `WAGGLE_WITH`: `peers` and
+/// `release` are the tests of these levels, `benchmarks` and `fuzz` what their scripts run, `replay` the fuzz
+/// targets without libFuzzer, `optimised` cores.
 let extras = Set(
     (Context.environment["WAGGLE_WITH"] ?? "").split(separator: " ").map { String($0) }
 )
@@ -78,13 +95,18 @@ func benchmark(_ name: String, _ uses: [Target.Dependency]) -> Target {
     )
 }
 
-/// A libFuzzer target: no main of its own, so it exists only in the builds that `.ci/fuzz` makes.
+/// A libFuzzer target; it gets its main from `.ci/fuzz`, or else from `CReplay`.
 func fuzz(_ name: String, _ uses: [Target.Dependency]) -> Target {
-    .executableTarget(
+    let isReplay = extras.contains("replay")
+    // The package manager defines the second by the first, which the linker does not follow.
+    let entries = ["\(name)_main", "main"]
+    return .executableTarget(
         name: name,
-        dependencies: uses + ["FuzzInput"],
+        dependencies: uses + ["FuzzInput"] + (isReplay ? ["CReplay"] : []),
         path: "Sources/Testing/Fuzz/\(name)",
-        swiftSettings: house + [.unsafeFlags(["-parse-as-library"])]
+        swiftSettings: house + [.unsafeFlags(["-parse-as-library"])],
+        linkerSettings: isReplay
+            ? entries.map { .unsafeFlags(["-Xlinker", "--defsym=\($0)=waggle_replay"]) } : []
     )
 }
 
@@ -519,8 +541,9 @@ if extras.contains("benchmarks") {
     ]
 }
 
-if extras.contains("fuzz") {
+if !extras.isDisjoint(with: ["fuzz", "replay"]) {
     package.targets += [
+        .target(name: "CReplay", path: "Sources/Testing/Fuzz/CReplay", publicHeadersPath: "."),
         .target(
             name: "FuzzInput",
             path: "Sources/Testing/Fuzz/FuzzInput",
@@ -552,7 +575,17 @@ if extras.contains("fuzz") {
     ]
 }
 
-// All suites are linked into one program, so `make test SUITE=NAME` has to leave the others out.
-if let suite = Context.environment["WAGGLE_SUITE"], !suite.isEmpty {
-    package.targets.removeAll { $0.isTest && $0.name != "\(suite)Tests" }
+// All suites are linked into one program, so a build of one suite or level has to leave the others out.
+if let choice = Context.environment["WAGGLE_SUITE"], !choice.isEmpty {
+    let names = (levels[choice] ?? [choice]).map { "\($0)Tests" }
+    package.targets.removeAll { $0.isTest && !names.contains($0.name) }
+}
+
+// The package manager needs an index of the tests to link them; `.ci/build` writes no other.
+if let index = Context.environment["WAGGLE_INDEX"] {
+    for target in package.targets where target.isTest {
+        target.swiftSettings? += [
+            .unsafeFlags(["-index-store-path", index, "-index-ignore-system-modules"])
+        ]
+    }
 }

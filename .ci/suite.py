@@ -59,7 +59,6 @@ class Run:
     figures: list = dataclasses.field(default_factory=list)
     # Why the process did not come to its end; empty when it did.
     crash: str = ""
-    is_late: bool = False
 
     def those(self, condition):
         return [test for test in self.tests.values() if condition(test)]
@@ -151,7 +150,7 @@ class Reader:
             print("✘ " + name + ": " + "\n  ".join(lines), flush=True)
 
 
-def run(program, only="", without="", width=0, environment=None, deadline=None, is_quiet=False):
+def run(program, only="", without="", width=0, environment=None, is_quiet=False):
     """Runs the tests that `only` matches and `without` does not, at most `width` cases at a time."""
     words = [program, "--testing-library", "swift-testing"]
     if only:
@@ -171,15 +170,14 @@ def run(program, only="", without="", width=0, environment=None, deadline=None, 
                 env=variables, start_new_session=True,
             )
             try:
-                why = follow(process, events, reader, deadline)
+                why = follow(process, events, reader)
             finally:
                 end(process)
         with open(output, errors="replace") as source:
             text = source.read()
     run = reader.run
     run.figures = [line[8:] for line in text.splitlines() if line.startswith("figure: ")]
-    run.is_late = why == "late"
-    if not run.is_late and not reader.has_ended:
+    if not reader.has_ended:
         running = [test.name for test in run.those(lambda t: t.begun and not t.is_over)]
         code = process.returncode
         run.crash = why or f"the test process ended with {code}, during {', '.join(running) or 'no test'}"
@@ -188,14 +186,14 @@ def run(program, only="", without="", width=0, environment=None, deadline=None, 
     return run
 
 
-def count(program, only):
-    """The number of tests that `only` matches."""
+def matching(program, only):
+    """The suites with a test that `only` matches."""
     words = [program, "--testing-library", "swift-testing", "--list-tests"]
     names = subprocess.run(words, capture_output=True, text=True, check=True).stdout.splitlines()
-    return sum(bool(re.match(only, name)) for name in names)
+    return {name.partition("Tests.")[0] for name in names if re.search(only, name)}
 
 
-def follow(process, path, reader, deadline):
+def follow(process, path, reader):
     """Reads the events until the process has ended; says why it did not come to its end by itself."""
     last, rest, stream = time.monotonic(), "", None
     while True:
@@ -212,8 +210,6 @@ def follow(process, path, reader, deadline):
             return ""
         elif time.monotonic() - last > SILENCE_MAX:
             return f"no test came to an end for {SILENCE_MAX} s"
-        elif deadline and time.monotonic() > deadline:
-            return "late"
         else:
             time.sleep(0.1)
 

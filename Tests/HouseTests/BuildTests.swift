@@ -17,6 +17,15 @@ struct BuildTests {
         }
     }
 
+    @Test("every suite has exactly one level")
+    func levels() throws {
+        let manifest = Repository.text("Package.swift") ?? ""
+        let table = try #require(manifest.firstMatch(of: /(?s)\nlet levels = \[(.*?)\n\]/)).1
+        let folders = Repository.paths.filter { $0.hasSuffix("Tests") }
+            .compactMap { $0.wholeMatch(of: /Tests\/(\w+)Tests/)?.1 }
+        #expect(table.matches(of: /"([A-Z]\w+)"/).map(\.1).sorted() == folders.sorted())
+    }
+
     @Test("every folder of tests is a suite that the manifest knows by that name")
     func suites() {
         let manifest = Repository.text("Package.swift") ?? ""

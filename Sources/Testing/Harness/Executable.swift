@@ -23,7 +23,7 @@ package enum Executable {
         let beside = programs.map {
             URL(filePath: $0).resolvingSymlinksInPath().deletingLastPathComponent()
         }
-        return beside + [Repository.root.appending(path: ".build-tests/debug")]
+        return beside + [Repository.root.appending(path: ".build-debug/debug")]
     }
 }
 

@@ -17,7 +17,7 @@ enum Service {
         let programs = ["/proc/self/exe"] + CommandLine.arguments.filter { $0.hasPrefix("/") }
         let folders =
             programs.map { URL(filePath: $0).resolvingSymlinksInPath().deletingLastPathComponent() }
-            + [root.appending(path: ".build-tests/debug")]
+            + [root.appending(path: ".build-debug/debug")]
         return folders.map { $0.appending(path: name).path }
             .first { FileManager.default.isExecutableFile(atPath: $0) } ?? name
     }
