@@ -41,7 +41,7 @@ struct BadPeerTests {
                 #expect(refusal.kind == .invalid && refusal.reason.contains("cannot read"))
                 #expect(throws: StreamFault.self) { try talk.next() }
             }
-            #expect(swarm.port.counters[.refusedFrame] == 2)
+            #expect(Patience.block { swarm.port.counters[.refusedFrame] == 2 })
         }
     }
 
@@ -77,7 +77,7 @@ struct BadPeerTests {
             let half = try swarm.talk()
             half.stream.send([0, 0, 0])
             #expect(throws: StreamFault.self) { try half.next() }
-            #expect(swarm.port.counters[.refusedFrameTime] == 1)
+            #expect(Patience.block { swarm.port.counters[.refusedFrameTime] == 1 })
         }
     }
 
@@ -107,7 +107,7 @@ struct BadPeerTests {
             var crowd: [Crowd] = []
             for _ in 0..<50 { crowd.append(try Crowd(swarm.port.endpoint)) }
             _ = try await swarm.join()
-            #expect(swarm.port.counters[.refusedNumber] > 40)
+            #expect(Patience.block { swarm.port.counters[.refusedNumber] > 40 })
             #expect(swarm.port.counters[.open] <= 8)
         }
     }

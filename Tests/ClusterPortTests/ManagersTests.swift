@@ -113,7 +113,7 @@ struct ManagersTests {
             } catch let fault as JoinFault {
                 #expect("\(fault)".contains("docker node promote"))
             }
-            #expect(swarm.port.counters[.refusedManagers] == 3)
+            #expect(Patience.block { swarm.port.counters[.refusedManagers] == 3 })
         }
     }
 
@@ -173,7 +173,7 @@ struct ManagersTests {
             talk.stream.send(NodeMessage.consensus(status).frame)
             // The connection ends, because the swarm's manager drops it.
             #expect(throws: StreamFault.self) { try talk.next() }
-            #expect(swarm.port.counters[.refusedManagers] == 1)
+            #expect(Patience.block { swarm.port.counters[.refusedManagers] == 1 })
         }
     }
 

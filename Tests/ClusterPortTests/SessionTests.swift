@@ -72,7 +72,7 @@ struct SessionTests {
                 return
             }
             #expect(refusal.kind == .invalid)
-            #expect(swarm.port.counters[.refusedRequests] == 1)
+            #expect(Patience.block { swarm.port.counters[.refusedRequests] == 1 })
         }
     }
 
@@ -86,7 +86,7 @@ struct SessionTests {
                     try await node.wait("a trouble") { $0.trouble != nil }
                     #expect(node.notes.trouble?.contains("unknown ca") == true)
                 }
-                #expect(swarm.port.counters[.refusedCertificate] > 0)
+                #expect(Patience.block { swarm.port.counters[.refusedCertificate] > 0 })
             }
         }
     }

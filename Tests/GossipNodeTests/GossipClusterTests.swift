@@ -27,8 +27,8 @@ struct GossipClusterTests {
         #expect(counts.dead == 0)
         // Push/pull uses streams, everything else datagrams.
         let counters = nodes[0].node.counters
-        #expect(counters[.pushPullsAsked] >= 4)
-        #expect(counters[.pushPullsAnswered] >= 4)
+        #expect(Patience.block { counters[.pushPullsAsked] >= 4 })
+        #expect(Patience.block { counters[.pushPullsAnswered] >= 4 })
         // The streams may have spread all members before the first probe.
         try await wait("a datagram") { counters[.datagramsIn] > 0 }
         #expect(counters[.datagramsUnsent] == 0)
@@ -86,7 +86,7 @@ struct GossipClusterTests {
         }
         let late = try TestNode("late", at: probe.address)
         try await wait("joined") { try await allSeeAll([early, late]) }
-        #expect(early.node.counters[.streamsUnreachable] >= 2)
+        #expect(Patience.block { early.node.counters[.streamsUnreachable] >= 2 })
     }
 
     @Test("A node's new metadata reaches the others")
@@ -142,7 +142,7 @@ struct GossipClusterTests {
         let before = counters[.delegateMessages]
         try await nodes[2].leave()
         try await wait("left") { try await nodes[0].state(of: nodes[2]) == .left }
-        #expect(counters[.delegateMessages] > before)
+        #expect(Patience.block { counters[.delegateMessages] > before })
         #expect(counters[.delegateMessagesIgnored] == 0)
     }
 

@@ -52,7 +52,7 @@ struct HostileTests {
                 counters[.refusedEncryption] + counters[.refusedLabel] >= UInt64(datagrams.count)
             }
         } else {
-            #expect(counters[.refusedMessage] + counters[.refusedLabel] >= 1000)
+            #expect(Patience.block { counters[.refusedMessage] + counters[.refusedLabel] >= 1000 })
         }
         #expect(try await nodes[0].members().count == 2)
         if !isSealed { try await Self.expectHealthy(nodes) }
@@ -111,7 +111,7 @@ struct HostileTests {
             _ = try await stream.send(bomb)
             #expect(try await stream.answer() == [])
         }
-        #expect(counters[.streamFaultMessage] >= 20)
+        #expect(Patience.block { counters[.streamFaultMessage] >= 20 })
         // Refused data is not kept: 120 bombs would take 240 MiB.
         #expect(try footprint.growth() < 16 << 20)
         try await Self.expectHealthy(nodes)
@@ -127,7 +127,7 @@ struct HostileTests {
             counters[.streamsAccepted] + counters[.streamsRefused] >= 64
         }
         #expect(try await node.counts().acceptedStreams <= 16)
-        #expect(counters[.streamsEvicted] >= 48)
+        #expect(Patience.block { counters[.streamsEvicted] >= 48 })
         let other = try TestNode("o")
         other.node.join([node.address])
         try await wait("joined") { try await allSeeAll([node, other]) }
@@ -137,7 +137,7 @@ struct HostileTests {
         try await wait("their time is over") {
             try await node.counts().acceptedStreams == 0
         }
-        #expect(counters[.streamsTimedOut] >= 1)
+        #expect(Patience.block { counters[.streamsTimedOut] >= 1 })
         withExtendedLifetime(streams) {}
     }
 
@@ -164,11 +164,11 @@ struct HostileTests {
             let answer = try #require(try await stream.answer())
             if !answer.isEmpty { #expect(try Self.text(of: answer).contains("larger than limit")) }
         }
-        #expect(plain.node.counters[.streamFaultLimit] >= 4)
+        #expect(Patience.block { plain.node.counters[.streamFaultLimit] >= 4 })
         let stream = try StrangeStream(encrypted.address)
         #expect(try await stream.send([0x0a, 0xff, 0xff, 0xff, 0xff, 1]))
         #expect(try await stream.answer() != [])
-        #expect(counters[.streamFaultLimit] == 1)
+        #expect(Patience.block { counters[.streamFaultLimit] == 1 })
         // An allowed length costs memory only for the received bytes.
         let footprint = try Footprint()
         let before = counters[.streamBytesIn]
@@ -224,9 +224,9 @@ struct HostileTests {
         }
         let ping = Ping(sequence: SequenceNumber(99), node: NodeName("m"), source: .none)
         #expect(try await ask(.ping(ping)) == [])
-        #expect(node.node.counters[.strangersAsked] == 1)
+        #expect(Patience.block { node.node.counters[.strangersAsked] == 1 })
         #expect(try await ask(.user([1, 2, 3])) == [])
-        #expect(node.node.counters[.delegateMessagesIgnored] == 1)
+        #expect(Patience.block { node.node.counters[.delegateMessagesIgnored] == 1 })
         // An unknown compression algorithm is the only fault that is reported to a plain stream.
         let stream = try StrangeStream(node.address)
         #expect(try await stream.send(hex("0982a4416c676f07a3427566a100")))

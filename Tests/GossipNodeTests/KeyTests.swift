@@ -44,7 +44,7 @@ struct KeyTests {
             counters[.streamFaultEncryption] >= 2 && counters[.streamFaultPlain] >= 2
         }
         // The other node gets an error message.
-        #expect(counters[.errorsSent] >= 4)
+        #expect(Patience.block { counters[.errorsSent] >= 4 })
         // The message is encrypted like all traffic, so a node without the key cannot read it.
         try await wait("told") { plain.node.counters[.streamFaultEncryption] >= 1 }
         try await wait("all see all") { try await allSeeAll(nodes) }

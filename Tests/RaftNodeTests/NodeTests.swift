@@ -64,7 +64,7 @@ struct NodeTests {
             let back = try group.start(away)
             let applied = leader.status.applied
             #expect(group.wait { back.status.applied >= applied })
-            #expect(back.status.counts.snapshotsReceived >= 1)
+            #expect(group.wait { back.status.counts.snapshotsReceived >= 1 })
             let states = [try group.read(at: back).get(), try group.read(at: leader).get()]
             #expect(states[0] == states[1])
             let isClosed = group.wait {

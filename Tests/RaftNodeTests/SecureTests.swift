@@ -70,7 +70,7 @@ struct SecureTests {
             #expect(group.wait { leader.status.counts.snapshotsTaken >= 1 })
             let back = try group.start(away)
             #expect(group.wait { back.status.applied == leader.status.applied })
-            #expect(back.status.counts.snapshotsReceived >= 1)
+            #expect(group.wait { back.status.counts.snapshotsReceived >= 1 })
             #expect(try group.read(at: back).get() == group.read(at: leader).get())
         }
     }
