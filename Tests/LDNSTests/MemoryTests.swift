@@ -63,7 +63,8 @@ private func expectFlat(_ body: () throws -> Void) throws {
     try body()
     let footprint = try Footprint()
     try body()
-    #expect(try footprint.growth() < 1 << 19)
+    let growth = try footprint.growth()
+    #expect(growth < 1 << 19, "\(growth) bytes")
 }
 
 extension DecodedMessage {

@@ -15,7 +15,7 @@ package struct Footprint {
 
     package init() throws { before = try Self.residentPages() }
 
-    /// Resident bytes gained since `init`; 0 under a sanitizer, which reports leaks itself.
+    /// Anonymous resident bytes gained since `init`; 0 under a sanitizer, which reports leaks itself.
     package func growth() throws -> Int {
         (try Self.residentPages() - before) * Self.pageBytes
     }
@@ -26,11 +26,12 @@ package struct Footprint {
     private static func residentPages() throws -> Int {
         Heap.giveBack()
         let bytes = try TextFile.bytes(path: "/proc/self/statm", bytesMax: 4096)
-        // The first field is the address space, the second the resident memory, in pages.
+        // The first field is the address space, the second the resident memory, in pages. The third
+        // is the part of files, such as code, which the kernel drops and reads again at any time.
         let pages = String(decoding: bytes, as: UTF8.self).split(separator: " ").compactMap {
             Int($0)
         }
-        guard pages.count > 1 else { throw SystemError("read /proc/self/statm", code: 0) }
-        return pages[0] < shadowPages ? pages[1] : 0
+        guard pages.count > 2 else { throw SystemError("read /proc/self/statm", code: 0) }
+        return pages[0] < shadowPages ? pages[1] - pages[2] : 0
     }
 }
