@@ -17,6 +17,8 @@ import time
 PROMISE = "broken promise: "
 # Seconds without any event after which a run is taken for one that hangs.
 SILENCE_MAX = 900
+# Where the kernel shares time between sessions, `nice` counts only within one.
+IDLE = ["sh", "-c", 'echo 19 > /proc/self/autogroup; exec nice -n 19 "$@"', "sh"]
 
 
 @dataclasses.dataclass
@@ -150,9 +152,12 @@ class Reader:
             print("✘ " + name + ": " + "\n  ".join(lines), flush=True)
 
 
-def run(program, only="", without="", width=0, environment=None, is_quiet=False):
-    """Runs the tests that `only` matches and `without` does not, at most `width` cases at a time."""
-    words = [program, "--testing-library", "swift-testing"]
+def run(program, only="", without="", width=0, environment=None, is_quiet=False, is_idle=False):
+    """Runs the tests that `only` matches and `without` does not, at most `width` cases at a time.
+
+    `is_idle`: only on the processor time that other programs leave.
+    """
+    words = [*(IDLE if is_idle else []), program, "--testing-library", "swift-testing"]
     if only:
         words += ["--filter", only]
     if without:
@@ -170,7 +175,7 @@ def run(program, only="", without="", width=0, environment=None, is_quiet=False)
                 env=variables, start_new_session=True,
             )
             try:
-                why = follow(process, events, reader)
+                why = follow(process, events, reader, SILENCE_MAX * (3 if is_idle else 1))
             finally:
                 end(process)
         with open(output, errors="replace") as source:
@@ -193,7 +198,7 @@ def matching(program, only):
     return {name.partition("Tests.")[0] for name in names if re.search(only, name)}
 
 
-def follow(process, path, reader):
+def follow(process, path, reader, silence):
     """Reads the events until the process has ended; says why it did not come to its end by itself."""
     last, rest, stream = time.monotonic(), "", None
     while True:
@@ -208,8 +213,8 @@ def follow(process, path, reader):
                 reader.take(line)
         elif is_over:
             return ""
-        elif time.monotonic() - last > SILENCE_MAX:
-            return f"no test came to an end for {SILENCE_MAX} s"
+        elif time.monotonic() - last > silence:
+            return f"no test came to an end for {silence} s"
         else:
             time.sleep(0.1)
 

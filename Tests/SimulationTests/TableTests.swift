@@ -3,7 +3,7 @@ import Simulation
 import Testing
 
 /// Small clusters with tables; docs/internals/performance.md has figures of larger ones.
-@Suite("Simulation: tables", .timeLimit(.minutes(3)))
+@Suite("Simulation: tables")
 struct TableTests {
     private func report(
         _ scenario: TableScenario,
