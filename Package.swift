@@ -207,7 +207,7 @@ let package = Package(
             swiftSettings: house,
             plugins: ["GateCompiler"]
         ),
-        system("Waiting", ["LinuxSystem"]),
+        system("Waiting", ["Base", "LinuxSystem"]),
         system("OpenSSL", ["COpenSSL", "LinuxSystem"]),
         system("HTTPClient", [nioCore, nioEmbedded, nioPosix, nioHTTP1]),
         system("Journal", ["LinuxSystem", "JournalWire", "OpenSSL", "Base"]),
@@ -318,6 +318,12 @@ let package = Package(
             swiftSettings: house
         ),
         .target(
+            name: "VirtualGossip",
+            dependencies: ["Base", "Gossip"],
+            path: "Sources/Testing/VirtualGossip",
+            swiftSettings: house
+        ),
+        .target(
             name: "ModelSwarm",
             dependencies: ["Base", "DockerWire", "JSONWire", "SwarmCore"],
             path: "Sources/Testing/ModelSwarm",
@@ -353,13 +359,16 @@ let package = Package(
         tests("Names", ["Base", "Gossip", "GossipWire", "Names"]),
         tests("Overlay", ["Base", "Overlay"]),
         tests("DNSWire", ["Base", "DNSWire", "LDNS"]),
-        tests("Gossip", ["Base", "Gossip", "GossipWire"]),
+        tests("Gossip", ["Base", "Gossip", "GossipWire", "VirtualGossip"]),
         tests("Raft", ["Base", "Raft"]),
         tests("RaftTrace", ["raft-trace"]),
         tests("SwarmCore", ["Base", "DockerWire", "JSONWire", "ModelSwarm", "Raft", "SwarmCore"]),
         tests(
             "NodeCore",
-            ["Base", "DockerWire", "JSONWire", "ModelSwarm", "Names", "Node", "Overlay", "SwarmCore"]
+            [
+                "Base", "DockerWire", "Gossip", "JSONWire", "ModelSwarm", "Names", "Node", "Overlay",
+                "SwarmCore", "VirtualGossip",
+            ]
         ),
         tests("RaftWire", ["Base", "Raft", "RaftWire"]),
         tests("ClusterWire", ["Base", "ClusterWire", "Raft", "SwarmCore"]),
@@ -556,7 +565,7 @@ if !extras.isDisjoint(with: ["fuzz", "replay"]) {
         fuzz("GossipStreamFuzz", ["Gossip", "GossipWire"]),
         fuzz("ImageArchiveFuzz", ["DockerWire"]),
         fuzz("JournalFuzz", ["JournalWire"]),
-        fuzz("JSONFuzz", ["Configuration", "Daemon", "HTTPAPI", "JSONWire", "Names"]),
+        fuzz("JSONFuzz", ["Base", "Configuration", "Daemon", "HTTPAPI", "JSONWire", "Names"]),
         fuzz("ManagerMessageFuzz", ["Raft", "RaftWire"]),
         fuzz("NameFuzz", ["Base", "Names"]),
         fuzz("PrintFuzz", ["DNSWire", "LDNS"]),

@@ -1,3 +1,4 @@
+import VirtualGossip
 import Base
 import Testing
 
@@ -213,5 +214,18 @@ struct MembershipFaultTests {
         cluster.handle(0, .message(.suspect(accusation), from: VirtualCluster.address(2)))
         #expect(cluster.nodes[0].table.ownAlive.incarnation < Incarnation(100))
         #expect(cluster.nodes[0].counts.refusedWords == 1)
+    }
+
+    @Test("an earlier run in the table does not make two members wait for a third")
+    func earlierRun() {
+        var cluster = VirtualCluster(3)
+        cluster.crash(2)
+        for node in 0..<2 { cluster.handle(node, .superseded(VirtualCluster.name(2))) }
+        cluster.run(milliseconds: 2_000)
+        cluster.crash(1)
+        cluster.run(milliseconds: 3_000)
+        #expect(cluster.moment(of: .degraded(VirtualCluster.name(1)), at: 0) != nil)
+        cluster.run(milliseconds: 7_000)
+        #expect(cluster.state(of: 1, at: 0) == .dead)
     }
 }

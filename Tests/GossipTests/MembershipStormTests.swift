@@ -1,3 +1,4 @@
+import VirtualGossip
 import Base
 import Testing
 

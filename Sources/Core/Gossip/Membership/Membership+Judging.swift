@@ -64,7 +64,8 @@ extension Membership {
         execute(table.receive(suspect, at: now), at: now)
         // This node's own failed probe is enough if it evidently reaches other members.
         let isClear = nacks > 0 || now.milliseconds(since: lastProof) <= rules.probeInterval
-        if table.count == 2 || (health == 0 && isClear) { degrade(node) }
+        // An earlier run of either node may still be in the table.
+        if table.presentCount == 2 || (health == 0 && isClear) { degrade(node) }
     }
 
     /// A few random members probe the accused at once, so that several have first-hand evidence.
@@ -120,7 +121,7 @@ extension Membership {
     ) -> Moment? {
         if now >= suspicion.lastDeadline { return nil }
         // In a cluster of two, the other member is the only one that this node could hear.
-        if rules.extensions.contains(.isolationTest), table.count > 2 {
+        if rules.extensions.contains(.isolationTest), table.presentCount > 2 {
             if now.milliseconds(since: lastProof) > rules.probeInterval * 3 / 2 {
                 return now.advanced(milliseconds: max(1, rules.probeInterval / 2))
             }
@@ -154,7 +155,7 @@ extension Membership {
     ///
     /// A connected node receives about two messages per interval, so this is no chance.
     mutating func noticeIsolation(at now: Moment) {
-        guard rules.extensions.contains(.isolationTest), !isIsolated, table.count > 2,
+        guard rules.extensions.contains(.isolationTest), !isIsolated, table.presentCount > 2,
             now.milliseconds(since: lastProof) > 3 * rules.probeInterval
         else { return }
         isIsolated = true

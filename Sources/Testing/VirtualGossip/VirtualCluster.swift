@@ -1,9 +1,8 @@
-import Base
-
-@testable import Gossip
+package import Base
+package import Gossip
 
 /// Nodes in virtual time on a simulated network; messages arrive after one millisecond by default.
-struct VirtualCluster {
+package struct VirtualCluster {
     struct Letter {
         var at: Moment
         var to: Int
@@ -11,41 +10,41 @@ struct VirtualCluster {
     }
 
     /// An engine in a class, because arrays cannot hold noncopyable values.
-    final class Node {
-        var engine: Membership
-        var isUp = true
-        var events: [(at: Moment, event: MembershipEvent)] = []
-        var datagrams: [GossipDatagram] = []
+    package final class Node {
+        package var engine: Membership
+        package var isUp = true
+        package var events: [(at: Moment, event: MembershipEvent)] = []
+        package var datagrams: [GossipDatagram] = []
 
-        var table: MemberTable { engine.table }
-        var counts: MembershipCounts { engine.counts }
-        var isIsolated: Bool { engine.isIsolated }
+        package var table: MemberTable { engine.table }
+        package var counts: MembershipCounts { engine.counts }
+        package var isIsolated: Bool { engine.isIsolated }
 
-        init(_ engine: consuming Membership) {
+        package init(_ engine: consuming Membership) {
             self.engine = engine
         }
     }
 
-    var nodes: [Node] = []
-    var now = Moment(nanoseconds: 1_000_000_000)
+    package var nodes: [Node] = []
+    package var now = Moment(nanoseconds: 1_000_000_000)
     private var letters: [Letter] = []
     /// Delays of each copy of a datagram in milliseconds; empty if it is lost.
-    var delays: (inout SeededGenerator) -> [UInt64] = { _ in [1] }
+    package var delays: (inout SeededGenerator) -> [UInt64] = { _ in [1] }
     private var weather = SeededGenerator(seed: 5)
     /// Whether a message from one node reaches another, by datagram or stream.
-    var passes: (_ from: Int, _ to: Int, _ isStream: Bool) -> Bool = { _, _, _ in true }
+    package var passes: (_ from: Int, _ to: Int, _ isStream: Bool) -> Bool = { _, _, _ in true }
 
     /// Addresses of host names, and the names resolved so far.
-    var hosts: [SeedAddress: [PeerAddress]] = [:]
-    private(set) var asked: [SeedAddress] = []
+    package var hosts: [SeedAddress: [PeerAddress]] = [:]
+    package private(set) var asked: [SeedAddress] = []
 
-    static func address(_ index: Int) -> PeerAddress {
+    package static func address(_ index: Int) -> PeerAddress {
         PeerAddress(.v4(IPv4Address(10, 0, UInt8(index / 250), UInt8(index % 250 + 1))), port: 7946)
     }
 
-    static func name(_ index: Int) -> NodeName { NodeName("n\(index)") }
+    package static func name(_ index: Int) -> NodeName { NodeName("n\(index)") }
 
-    static func alive(_ index: Int, incarnation: UInt32 = 1) -> Alive {
+    package static func alive(_ index: Int, incarnation: UInt32 = 1) -> Alive {
         Alive(
             node: name(index),
             incarnation: Incarnation(incarnation),
@@ -56,7 +55,7 @@ struct VirtualCluster {
         )
     }
 
-    static func engine(
+    package static func engine(
         _ index: Int,
         rules: MembershipRules,
         incarnation: UInt32 = 1,
@@ -71,7 +70,7 @@ struct VirtualCluster {
         )
     }
 
-    init(_ count: Int, rules: MembershipRules = .lan, isJoined: Bool = true) {
+    package init(_ count: Int, rules: MembershipRules = .lan, isJoined: Bool = true) {
         for index in 0..<count {
             nodes.append(Node(Self.engine(index, rules: rules, at: now)))
         }
@@ -83,17 +82,17 @@ struct VirtualCluster {
         run(milliseconds: 10_000)
     }
 
-    mutating func handle(_ index: Int, _ input: MembershipInput) {
+    package mutating func handle(_ index: Int, _ input: MembershipInput) {
         nodes[index].engine.handle(input, at: now)
         execute(index)
     }
 
-    func state(of subject: Int, at observer: Int) -> MemberState? {
+    package func state(of subject: Int, at observer: Int) -> MemberState? {
         nodes[observer].engine.table[Self.name(subject)]?.state
     }
 
     /// Time of the first `event` at `observer` after `start`; nil without one.
-    func moment(
+    package func moment(
         of event: MembershipEvent,
         at observer: Int,
         after start: Moment = .zero
@@ -101,9 +100,9 @@ struct VirtualCluster {
         nodes[observer].events.first { $0.event == event && $0.at >= start }?.at
     }
 
-    mutating func crash(_ index: Int) { nodes[index].isUp = false }
+    package mutating func crash(_ index: Int) { nodes[index].isUp = false }
 
-    mutating func run(milliseconds: UInt64) {
+    package mutating func run(milliseconds: UInt64) {
         let end = now.advanced(milliseconds: milliseconds)
         while true {
             var next = end
