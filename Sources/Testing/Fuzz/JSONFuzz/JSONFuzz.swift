@@ -1,3 +1,4 @@
+import Base
 import Configuration
 import Daemon
 import FuzzInput
@@ -20,7 +21,8 @@ private func checkDocument(_ bytes: [UInt8]) {
         value = try JSONValue(parsing: bytes)
     } catch {
         invariant(error.line >= 1 && error.column >= 1, "a place: \(error)")
-        invariant(error.line + error.column <= bytes.count + 2, "inside: \(error)")
+        // Columns count bytes of UTF-8, also in a document that came as UTF-16.
+        invariant(error.line + error.column <= SavedText.utf8(bytes).count + 2, "inside: \(error)")
         return
     }
     let written = value.bytes
