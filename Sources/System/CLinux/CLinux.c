@@ -559,13 +559,18 @@ const uint8_t *waggle_batch_control(const waggle_batch *batch, unsigned index, u
 
 int waggle_send(int socket, const void *bytes, size_t length, const void *address,
                 unsigned address_length, const void *control, unsigned control_length) {
+    if (control_length == 0) {
+        int flags = MSG_DONTWAIT | MSG_NOSIGNAL;
+        const struct sockaddr *to = address;
+        return sendto(socket, bytes, length, flags, to, address_length) < 0 ? -errno : 0;
+    }
     struct iovec vector = {.iov_base = (void *)bytes, .iov_len = length};
     struct msghdr message = {
         .msg_name = (void *)address,
         .msg_namelen = address_length,
         .msg_iov = &vector,
         .msg_iovlen = 1,
-        .msg_control = control_length ? (void *)control : NULL,
+        .msg_control = (void *)control,
         .msg_controllen = control_length,
     };
     return sendmsg(socket, &message, MSG_DONTWAIT | MSG_NOSIGNAL) < 0 ? -errno : 0;

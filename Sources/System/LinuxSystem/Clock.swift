@@ -26,13 +26,19 @@ package enum Clock {
 package enum KernelRandom {
     /// At most 256 bytes, which the kernel always returns completely.
     package static func bytes(_ count: Int) -> [UInt8] {
-        precondition(count <= 256, "getrandom gives no more at once for certain")
         var bytes = [UInt8](repeating: 0, count: count)
+        fill(&bytes)
+        return bytes
+    }
+
+    /// Replaces at most 256 bytes.
+    package static func fill(_ bytes: inout [UInt8]) {
+        precondition(bytes.count <= 256, "getrandom gives no more at once for certain")
         while true {
             let got = unsafe bytes.withUnsafeMutableBytes { buffer in
                 unsafe buffer.baseAddress.map { unsafe waggle_random($0, buffer.count) } ?? 0
             }
-            if got == count { return bytes }
+            if got == bytes.count { return }
             precondition(got == -Int(EINTR), "getrandom fails only when interrupted")
         }
     }

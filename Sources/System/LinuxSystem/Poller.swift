@@ -57,6 +57,40 @@ package struct Poller: ~Copyable, Sendable {
         try wait(milliseconds: Self.milliseconds(until: due), into: &events)
     }
 
+    /// A descriptor that is watched for reading during one wait.
+    package typealias Extra = (descriptor: Int32, token: UInt64)
+
+    /// Each of them costs time in each wait.
+    package static let extrasMax = 16
+
+    /// Waits for `extras` too; returns whether one of the poller's own descriptors is ready.
+    package func wait(
+        until due: Moment?,
+        and extras: [Extra],
+        into events: inout [Event]
+    ) throws(SystemError) -> Bool {
+        precondition(extras.count <= Self.extrasMax, "\(extras.count) extra descriptors")
+        var all = InlineArray<17, pollfd>(
+            repeating: pollfd(fd: descriptor.raw, events: Int16(POLLIN), revents: 0)
+        )
+        for place in extras.indices { all[place + 1].fd = extras[place].descriptor }
+        var span = all.mutableSpan
+        let count = unsafe span.withUnsafeMutableBufferPointer {
+            unsafe poll($0.baseAddress, nfds_t(extras.count + 1), Self.milliseconds(until: due))
+        }
+        if count < 0, errno != EINTR, errno != ENOMEM { throw .last("poll") }
+        let isBusy = all[0].revents != 0
+        if isBusy {
+            try wait(milliseconds: 0, into: &events)
+        } else {
+            events.removeAll(keepingCapacity: true)
+        }
+        for place in extras.indices where all[place + 1].revents != 0 {
+            events.append(Event(token: extras[place].token, ready: .read))
+        }
+        return isBusy
+    }
+
     /// Rounded up, so that the deadline has passed after the wait.
     private static func milliseconds(until due: Moment?) -> Int32 {
         guard let due else { return -1 }

@@ -350,6 +350,16 @@ package enum Sockets {
         to client: SocketEndpoint,
         control: [UInt8]
     ) throws(SystemError) {
+        try send(socket, part: bytes[...], to: client, control: control)
+    }
+
+    /// The same for a part of a buffer.
+    package static func send(
+        _ socket: Int32,
+        part bytes: ArraySlice<UInt8>,
+        to client: SocketEndpoint,
+        control: [UInt8]
+    ) throws(SystemError) {
         let code = unsafe bytes.withUnsafeBytes { rawBytes in
             unsafe control.withUnsafeBytes { control in
                 unsafe withAddress(of: client) { address, length -> Int32 in
@@ -435,7 +445,8 @@ package enum Sockets {
             address.sin6_port = endpoint.port.bigEndian
             address.sin6_scope_id = interface
             unsafe withUnsafeMutableBytes(of: &address.sin6_addr) { rawBytes in
-                for (index, byte) in v6.bytes.enumerated() { unsafe rawBytes[index] = byte }
+                unsafe rawBytes.storeBytes(of: v6.high.bigEndian, as: UInt64.self)
+                unsafe rawBytes.storeBytes(of: v6.low.bigEndian, toByteOffset: 8, as: UInt64.self)
             }
             return unsafe withUnsafePointer(to: &address) { pointer in
                 unsafe pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {

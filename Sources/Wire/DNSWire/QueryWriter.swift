@@ -15,24 +15,47 @@ package enum QueryWriter {
         dnssecOK: Bool = false,
         hasEDNS: Bool = true
     ) -> [UInt8] {
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(MessageSize.header + labels.count + 5 + MessageSize.opt)
-        bytes.append(uint16: id)
         var flags = HeaderFlags.recursionDesired
         if checkingDisabled { flags.insert(.checkingDisabled) }
-        bytes.append(uint16: flags.rawValue)
-        for count: UInt16 in [1, 0, 0, hasEDNS ? 1 : 0] { bytes.append(uint16: count) }
-        bytes += labels
-        bytes.append(0)
-        bytes.append(uint16: type.code)
-        bytes.append(uint16: 1)
-        if !hasEDNS { return bytes }
-        bytes.append(0)
-        bytes.append(uint16: RecordType.opt.code)
-        bytes.append(uint16: UInt16(MessageSize.datagramMax))
-        bytes.append(uint16: 0)
-        bytes.append(uint16: dnssecOK ? 0x8000 : 0)
-        bytes.append(uint16: 0)
+        var bytes: [UInt8] = []
+        append(
+            id: id,
+            flags: flags,
+            labels: labels,
+            type: type,
+            dnssecOK: hasEDNS ? dnssecOK : nil,
+            to: &bytes
+        )
         return bytes
+    }
+
+    /// Appends a question with these flags; it has no OPT record if `dnssecOK` is nil.
+    package static func append(
+        id: UInt16,
+        flags: HeaderFlags,
+        labels: [UInt8],
+        type: RecordType,
+        dnssecOK: Bool?,
+        to bytes: inout [UInt8]
+    ) {
+        bytes.append(addingCapacity: MessageSize.header + labels.count + 5 + MessageSize.opt) {
+            out in
+            ReplyWriter.header(
+                &out,
+                id: id,
+                flags: flags.rawValue,
+                questions: 1,
+                answers: 0,
+                authorities: 0,
+                additionals: dnssecOK == nil ? 0 : 1
+            )
+            out.append(bytes: labels)
+            out.append(0)
+            out.append(uint16: type.code)
+            out.append(uint16: 1)
+            if let dnssecOK {
+                ReplyWriter.opt(&out, code: .noError, dnssecOK: dnssecOK, error: nil)
+            }
+        }
     }
 }
