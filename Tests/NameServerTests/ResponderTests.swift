@@ -145,7 +145,7 @@ struct ForwardedReplyTests {
         return ForwardQuestion(
             try QueryView(bytes.span),
             over: .datagram,
-            group: UpstreamGroup(id: 1, upstreams: []),
+            route: ForwardRoute(group: UpstreamGroup(id: 1, upstreams: [])),
             profile: .waggle
         )
     }

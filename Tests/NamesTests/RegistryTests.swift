@@ -402,7 +402,7 @@ struct DerivationTests {
                     key.load(full)
                     switch view.verdict(key, type: type, in: registry.tables) {
                     case .answer, .noData, .alias: break
-                    case .nxDomain, .forward, .refuse, .synthetic:
+                    case .nxDomain, .forward, .supplement, .refuse, .synthetic:
                         Issue.record("\(full) \(type) exists")
                     }
                 }

@@ -61,7 +61,7 @@ struct SpecialNamesTests {
         case .noData: .noData
         case .nxDomain(let absence): absence.isBlocked ? .blocked : .nxDomain
         case .refuse: .refused
-        case .answer, .alias, .synthetic: .other
+        case .answer, .alias, .synthetic, .supplement: .other
         }
     }
 

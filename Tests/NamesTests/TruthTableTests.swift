@@ -81,7 +81,7 @@ struct TruthTableTests {
         case .answer: .answer
         case .noData: .noData
         case .nxDomain: .nxDomain
-        case .forward: .forward
+        case .forward, .supplement: .forward
         case .refuse: .refuse
         case .alias: .alias
         case .synthetic: .synthetic

@@ -58,7 +58,7 @@ struct ZoneTests {
         case .alias(_, let target): "-> \(target)"
         case .noData: "no data"
         case .nxDomain: "no name"
-        case .forward(let group):
+        case .forward(let group), .supplement(let group):
             "ask " + group.upstreams.map { "\($0.address.address)" }.joined(separator: " ")
         case .refuse: "refuse"
         case .synthetic: "synthetic"

@@ -47,8 +47,12 @@ package struct DomainName: Hashable, Comparable, Sendable, CustomStringConvertib
     /// Reads the labels of a question, which are contiguous, in one pass without the cost of a
     /// sequence.
     package init(wire: ArraySlice<UInt8>) throws(NameError) {
-        if wire.count > Self.bytesMax { throw .length(bytes: wire.count) }
-        let labels = wire.span
+        try self.init(labels: wire.span)
+    }
+
+    /// The same for labels within a message.
+    package init(labels: Span<UInt8>) throws(NameError) {
+        if labels.count > Self.bytesMax { throw .length(bytes: labels.count) }
         var at = 0
         while at < labels.count {
             let length = labels[at]
@@ -56,10 +60,10 @@ package struct DomainName: Hashable, Comparable, Sendable, CustomStringConvertib
             else { throw .label(bytes: Int(length)) }
             at += 1 + Int(length)
         }
-        var folded = Array(wire)
         // Length bytes are below the letters, so folding does not change them.
-        for index in folded.indices { folded[index] = folded[index].foldedLetter }
-        bytes = folded
+        bytes = [UInt8](capacity: labels.count) { out in
+            for index in labels.indices { out.append(labels[index].foldedLetter) }
+        }
     }
 
     /// Parses presentation text.

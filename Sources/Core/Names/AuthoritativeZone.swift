@@ -7,10 +7,11 @@ package struct AuthoritativeZone: Sendable {
 
     /// `names` must have the apex with its SOA record; a name without sets exists too.
     ///
-    /// `seed` is that of the name server's tables.
+    /// Unless it `isComplete`, other names get SERVFAIL, and `names` may be empty. `seed` is that of the name server's tables.
     package init(
         apex: DomainName,
         names: [DomainName: [RecordSet]],
+        isComplete: Bool = true,
         seed: UInt64,
         compiler: RecordCompiler
     ) {
@@ -39,7 +40,7 @@ package struct AuthoritativeZone: Sendable {
             sandbox: "\(apex)",
             networks: [],
             zoneApexes: [apex],
-            hasZones: true,
+            zoneKind: isComplete ? .only : .partial,
             policy: NamePolicy(),
             upstreams: UpstreamGroup(id: 0, upstreams: []),
             domains: [],
@@ -47,8 +48,7 @@ package struct AuthoritativeZone: Sendable {
             hasNdots: false,
             clients: nil,
             resolverAddress: .v4(IPv4Address(0)),
-            scopes: NameScopes(),
-            isAuthority: true
+            scopes: NameScopes()
         )
     }
 }

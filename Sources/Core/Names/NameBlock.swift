@@ -59,7 +59,7 @@ enum NameBlock {
         to bytes: inout [UInt8]
     ) {
         for set in sets {
-            bytes.append(uint16: set.type.code)
+            bytes.append(uint16: set.storedType.code)
             let image = image(set)
             if set.type == .cname || set.type == .dname, case .name(let target)? = set.data.first {
                 bytes.append(UInt8(target.bytes.count + 1))

@@ -28,6 +28,9 @@ package struct NetworkRecords {
     /// Whether a declared service has the name.
     func declares(_ name: DomainName) -> Bool { !directory.services(with: name).isEmpty }
 
+    /// Whether managers declare all of the network's services.
+    var isOfSwarm: Bool { directory.isOfSwarm }
+
     /// Whether another service has taken over the name of the endpoint's.
     package func overrules(_ endpoint: Endpoint, _ settlement: ServiceSettlement) -> Bool {
         endpoint.service != nil && service(of: endpoint, settlement) == nil
@@ -87,7 +90,7 @@ package struct NetworkRecords {
         for name in Self.offerNames(endpoint) {
             for port in ports { names += serviceNames(port, of: name) }
         }
-        return names
+        return names + (SlotNames(endpoint)?.names(for: Self.offerNames(endpoint)) ?? [])
     }
 
     /// `_http._tcp.SERVICE` and `_8080._tcp.SERVICE` (RFC 2782; the second form is an extension).
@@ -98,7 +101,9 @@ package struct NetworkRecords {
 
     /// The names that have SRV records for an endpoint's ports.
     private static func offerNames(_ endpoint: Endpoint) -> [DomainName] {
-        endpoint.service.map { [$0.name] + endpoint.aliases } ?? [endpoint.name]
+        endpoint.service.map { [$0.name] + endpoint.aliases.filter { !$0.isWildcard } } ?? [
+            endpoint.name
+        ]
     }
 
     private static func shortID(_ endpoint: Endpoint) -> DomainName? {
@@ -121,6 +126,8 @@ package struct NetworkRecords {
     private struct Gathered {
         var addresses: [Candidate<IPAddress>] = []
         var services: [Candidate<Offer>] = []
+        /// The same for a query that ends in the network's name.
+        var servicesUnderNetwork: [Candidate<Offer>] = []
         var pointers: [DomainName] = []
         var ttl: UInt32 = .max
 
@@ -183,39 +190,55 @@ package struct NetworkRecords {
         for service in declared { gather(service, for: owner, &gathered) }
         for endpoint in endpoints { gather(endpoint, for: owner, settlement, &gathered) }
         var records = finished(gathered)
-        if owner.service != nil { records.variants = peers(owner, endpoints, settlement) }
         let offering = owner.offer.map { directory.services(with: $0.service) } ?? declared
-        records.variants += stacks(owner, offering, endpoints, settlement)
+        let alias = owner.offer?.service ?? owner.service ?? owner.name
+        let aliased = offering.filter { $0.stack != "" && $0.aliases.contains(alias) }
+        records.variants =
+            peers(owner, aliased, endpoints, settlement)
+            + stacks(owner, aliased, endpoints, settlement)
         return records
     }
 
-    /// `tasks.SERVICE` for the tasks of each service of which some are still starting.
+    /// `tasks.SERVICE`, SRV records and their targets for each service with starting tasks: its own
+    /// tasks see these too.
+    ///
+    /// `aliased`: the services of stacks that have the name as an alias.
     private func peers(
         _ owner: Owner,
+        _ aliased: [DeclaredService],
         _ endpoints: some Collection<Endpoint>,
         _ settlement: ServiceSettlement
     ) -> [NameRecords.Variant] {
-        let starting = endpoints.filter { $0.condition == .starting }
+        let starting = endpoints.filter {
+            $0.condition == .starting
+                && (owner.service != nil || owner.offer != nil || Self.isTarget(owner.name, of: $0))
+        }
         return Set(starting.compactMap { service(of: $0, settlement)?.id }).sorted().map { id in
+            let stack = aliased.first { $0.id == id }?.stack
+            let seen = aliased.filter { $0.stack == stack }.map { Optional($0.id) }
             var gathered = Gathered()
-            for var endpoint in endpoints where endpoint.service?.id == id {
-                endpoint.isStarting = false
+            for var endpoint in endpoints where stack == nil || seen.contains(endpoint.service?.id)
+            {
+                if endpoint.service?.id == id { endpoint.isStarting = false }
                 gather(endpoint, for: owner, settlement, &gathered)
             }
             return NameRecords.Variant(scope: NameScopes.service(id), sets: finished(gathered).sets)
         }
     }
 
+    private static func isTarget(_ name: DomainName, of endpoint: Endpoint) -> Bool {
+        guard let slot = SlotNames(endpoint), slot.mayHave(name) else { return false }
+        return slot.names(for: offerNames(endpoint)).contains(name)
+    }
+
     /// An alias for the tasks of each stack that has it: only that stack's services count.
     private func stacks(
         _ owner: Owner,
-        _ declared: [DeclaredService],
+        _ aliased: [DeclaredService],
         _ endpoints: some Collection<Endpoint>,
         _ settlement: ServiceSettlement
     ) -> [NameRecords.Variant] {
-        let name = owner.offer?.service ?? owner.service ?? owner.name
-        let aliased = declared.filter { $0.stack != "" && $0.aliases.contains(name) }
-        return Set(aliased.map(\.stack)).sorted().map { stack in
+        Set(aliased.map(\.stack)).sorted().map { stack in
             var gathered = Gathered()
             for service in aliased where service.stack == stack {
                 gather(service, for: owner, &gathered)
@@ -261,7 +284,9 @@ package struct NetworkRecords {
                     gathered.add(virtual, .active, ttl: policy.vipTTL)
                 }
             }
-            if let tasks = owner.service, service.name == tasks || aliases.contains(tasks) {
+            if owner.service.map({ service.name == $0 || aliases.contains($0) }) == true
+                || Self.isTarget(name, of: endpoint)
+            {
                 gathered.add(endpoint.addresses, condition, ttl: policy.taskTTL)
             }
         } else if aliases.contains(name) {
@@ -298,16 +323,22 @@ package struct NetworkRecords {
 
     private func offer(_ endpoint: Endpoint, _ owner: Owner, _ gathered: inout Gathered) {
         guard let wanted = owner.offer, Self.offerNames(endpoint).contains(wanted.service),
-            let target = try? DomainName(endpoint.name, under: network)
+            let own = try? DomainName(endpoint.name, under: network)
         else { return }
+        let slot = SlotNames(endpoint)
+        func candidate(_ port: ServicePort, isUnderNetwork: Bool) -> Candidate<Offer> {
+            let target = slot?.target(for: wanted.service, isUnderNetwork: isUnderNetwork) ?? own
+            let offer = Offer(port: port.port, target: target, addresses: endpoint.addresses)
+            return Candidate(value: offer, condition: endpoint.condition)
+        }
         for port in endpoint.ports
         where Self.label("_\(port.transport.rawValue)") == wanted.transport
             && [port.name, String(port.port)].contains(where: {
                 Self.label("_\($0)") == wanted.port
             })
         {
-            let offer = Offer(port: port.port, target: target, addresses: endpoint.addresses)
-            gathered.services.append(Candidate(value: offer, condition: endpoint.condition))
+            gathered.services.append(candidate(port, isUnderNetwork: false))
+            gathered.servicesUnderNetwork.append(candidate(port, isUnderNetwork: true))
         }
     }
 
@@ -328,6 +359,10 @@ package struct NetworkRecords {
         }
         let offers = Self.best(entry.services)
         if !offers.isEmpty { sets.append(serviceSet(offers)) }
+        if case let longer = Self.best(entry.servicesUnderNetwork), longer != offers {
+            sets.append(serviceSet(longer))
+            sets[sets.count - 1].isUnderNetwork = true
+        }
         return NameRecords(sets: sets)
     }
 
@@ -340,10 +375,17 @@ package struct NetworkRecords {
                 if seen.insert(record).inserted { glue.append(record) }
             }
         }
+        // A slot has two tasks during a start-first update.
+        let distinct = offers.indices.filter {
+            $0 == 0 || !isOfSwarm
+                || (offers[$0].target, offers[$0].port) != (
+                    offers[$0 - 1].target, offers[$0 - 1].port
+                )
+        }
         return RecordSet(
             type: .srv,
             ttl: policy.taskTTL,
-            data: offers.map {
+            data: distinct.map { offers[$0] }.map {
                 .srv(
                     priority: servicePriority,
                     weight: serviceWeight,

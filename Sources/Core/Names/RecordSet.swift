@@ -49,6 +49,11 @@ package struct RecordSet: Hashable, Sendable {
     package let data: [RecordData]
     /// Addresses of SRV targets.
     package let glue: [GlueRecord]
+    /// Whether these SRV records replace the others for a query that ends in the network's name.
+    package internal(set) var isUnderNetwork = false
+
+    /// The type under which a table keeps the set.
+    package var storedType: RecordType { isUnderNetwork ? .srvUnderNetwork : type }
 
     package init(
         type: RecordType,
@@ -62,6 +67,11 @@ package struct RecordSet: Hashable, Sendable {
         self.data = data
         self.glue = glue
     }
+}
+
+extension RecordType {
+    /// No query has this type.
+    static var srvUnderNetwork: RecordType { RecordType(0) }
 }
 
 /// All records of one name.
@@ -109,7 +119,9 @@ package struct NameRecords: Hashable, Sendable {
     package func adding(_ more: [RecordSet]) -> NameRecords {
         var merged = sets
         for set in more {
-            if let index = merged.firstIndex(where: { $0.type == set.type }) {
+            let places = merged.indices.filter { merged[$0].type == set.type }
+            if places.isEmpty { merged.append(set) }
+            for index in places {
                 let old = merged[index]
                 merged[index] = RecordSet(
                     type: set.type,
@@ -117,8 +129,7 @@ package struct NameRecords: Hashable, Sendable {
                     data: old.data + set.data.filter { !old.data.contains($0) },
                     glue: old.glue + set.glue.filter { !old.glue.contains($0) }
                 )
-            } else {
-                merged.append(set)
+                merged[index].isUnderNetwork = old.isUnderNetwork
             }
         }
         return NameRecords(sets: merged)

@@ -205,7 +205,7 @@ extension Registry {
                 networks[name].map { View.Network(name: name, table: $0.table) }
             },
             zoneApexes: zone.apexes,
-            hasZones: zone.speaksForOthers,
+            zoneKind: zone.speaksForOthers ? .beside : .none,
             policy: policy,
             upstreams: group(upstreams),
             domains: routes.adding(zone.delegations).map {

@@ -203,5 +203,5 @@ extension DomainName {
     }
 
     /// Whether the first label is `*` (RFC 4592 §2.1.1).
-    fileprivate var isWildcard: Bool { bytes.starts(with: [1, UInt8(ascii: "*")]) }
+    package var isWildcard: Bool { bytes.starts(with: [1, UInt8(ascii: "*")]) }
 }

@@ -37,7 +37,8 @@ struct NameSources {
     }
 
     private func isEmptyService(_ name: DomainName) -> Bool {
-        if emptyServices.isEmpty { return false }
+        // A service that managers have removed no longer hides the upstream's name.
+        if emptyServices.isEmpty || records.isOfSwarm { return false }
         if emptyServices[name] != nil { return true }
         guard let parent = name.parent, emptyServices[parent] != nil else { return false }
         return name.firstLabel == SpecialNames.tasks

@@ -99,7 +99,7 @@ extension View {
 
 extension NameKey {
     /// `*` directly below the suffix from label `label` on.
-    fileprivate func wildcard(below label: Int) -> DomainName {
+    func wildcard(below label: Int) -> DomainName {
         let above = name(labels: label..<labelCount)
         return (try? DomainName(wire: [1, UInt8(ascii: "*")] + above.bytes)) ?? above
     }

@@ -17,7 +17,17 @@ package enum Verdict: Sendable {
     case nxDomain(Absence)
     /// These upstreams may know the name.
     case forward(UpstreamGroup)
+    /// The name exists here, and these upstreams may have records of the type for it.
+    case supplement(UpstreamGroup)
     case refuse(Refusal)
+
+    /// The servers that are asked; nil for a local answer.
+    package var upstreams: UpstreamGroup? {
+        switch self {
+        case .forward(let group), .supplement(let group): group
+        default: nil
+        }
+    }
 }
 
 /// The position of a record set in the tables of a view.
@@ -80,44 +90,8 @@ package enum Refusal: Hashable, Sendable {
     case obsoleteType
     /// The server is only authoritative, and the name is outside of its zone.
     case otherZone
-}
-
-/// Records the steps of a search.
-///
-/// The search is specialised for each conforming type, so `NoTrace` costs nothing.
-protocol SearchTrace {
-    mutating func note(_ step: @autoclosure () -> SearchStep)
-}
-
-/// A search without a trace.
-struct NoTrace: SearchTrace {
-    /// A type without a size has no address when passed inout, and the thread sanitizer reads that
-    /// address.
-    private let unused: UInt8 = 0
-
-    @inline(__always)
-    mutating func note(_ step: @autoclosure () -> SearchStep) {}
-}
-
-/// Keeps every step, for `waggle explain`.
-struct StepTrace: SearchTrace {
-    private(set) var steps: [SearchStep] = []
-    mutating func note(_ step: @autoclosure () -> SearchStep) { steps.append(step()) }
-}
-
-package enum SearchStep: Hashable, Sendable {
-    case special(String)
-    case lookedUp(name: DomainName, network: DomainName, found: Bool)
-    case apex(network: DomainName)
-    case zone(name: DomainName, found: Bool)
-    case delegated(DomainName)
-    case chose(type: RecordType, count: Int)
-    case lacks(type: RecordType)
-    case ours(why: String)
-    case reverse(block: String, why: String)
-    case notOurs
-    /// The sandbox is internal: no upstream is asked.
-    case blocked
+    /// The server does not know all names of its zone now.
+    case unknown
 }
 
 extension View {
@@ -154,10 +128,17 @@ extension View {
         _ trace: inout Trace
     ) -> Verdict {
         if isAuthority {
+            if zoneKind == .partial {
+                guard key.labels(before: zoneApexes[0].bytes) != nil else {
+                    return .refuse(.otherZone)
+                }
+                return inZones(key, type, tables, &trace) ?? .refuse(.unknown)
+            }
             guard let zone = zone(of: key, tables) else { return .refuse(.otherZone) }
             return inZones(key, type, tables, &trace) ?? .nxDomain(Absence(authority: zone))
         }
         if key.labelCount == 0 { return outside(key, type, &trace) }
+        if isOfSwarm, !isDocker { return inSwarm(key, type, tables, &trace) }
         if !isDocker, SpecialNames.isLocalhost(key) {
             trace.note(.special("localhost is always this host (RFC 6761)"))
             let known = type == .a || type == .aaaa
@@ -299,7 +280,7 @@ extension View {
     }
 
     /// Decides a name without local records.
-    private func absent<Trace: SearchTrace>(
+    func absent<Trace: SearchTrace>(
         _ key: borrowing NameKey,
         _ type: RecordType,
         _ tables: NameTables,
@@ -307,7 +288,9 @@ extension View {
     ) -> Verdict {
         if isDocker { return outside(key, type, &trace) }
         if let verdict = reverse(key, type, tables, &trace) { return verdict }
-        if let index = servicePrefix(key, tables) {
+        if !isOfSwarm || key.labelCount == 2 && isTasksLabel(key),
+            let index = servicePrefix(key, tables)
+        {
             trace.note(.ours(why: "it names a port or the tasks of a local service"))
             return .nxDomain(Absence(authority: .network(index)))
         }
@@ -317,24 +300,34 @@ extension View {
         }
         // A domain with configured upstreams is asked there, even if it is a special name.
         if let route = route(key) { return outside(key, type, &trace, route) }
-        if key.labelCount == 2, isTasksLabel(key), !networks.isEmpty, !SpecialNames.isPublic(key) {
-            trace.note(.ours(why: "it names the tasks of a service, and there is no such service"))
-            return .nxDomain(Absence(authority: .network(0)))
+        if isTasksLabel(key), let index = network(ofTasks: key) {
+            trace.note(.ours(why: "it names the tasks of a service"))
+            return .nxDomain(Absence(authority: .network(index)))
         }
         switch SpecialNames.answer(key) {
         case .loopbackPointer:
             trace.note(.special("the loopback address is localhost (RFC 6303)"))
             return type == .ptr || type == .any
                 ? .synthetic(.loopbackPointer) : .noData(.resolver)
-        case .noData:
+        case .noData where !isOfSwarm:
             trace.note(.special("a special-use name that is answered here"))
             return .noData(.resolver)
-        case .nxDomain:
+        case .nxDomain where !isOfSwarm:
             trace.note(.special("a special-use name that never exists in the DNS"))
             return .nxDomain(Absence(authority: .resolver))
-        case nil:
+        default:
             return outside(key, type, &trace, upstreams)
         }
+    }
+
+    /// The network that answers for `tasks.NAME`; nil for an ordinary name (decision 0003).
+    private func network(ofTasks key: borrowing NameKey) -> Int? {
+        if key.labelCount == 2 { return networks.isEmpty || SpecialNames.isPublic(key) ? nil : 0 }
+        for index in networks.indices where key.labels(before: networks[index].name.bytes) ?? 0 > 1
+        {
+            return index
+        }
+        return nil
     }
 
     /// Answers reverse names in the networks' own blocks, which are never forwarded.
@@ -358,7 +351,7 @@ extension View {
                 // A private block that contains a subnet of the network exists because the subnet
                 // does.
                 if block.prefixBits > 0, block.contains(subnet), !reading.hasStrayLabels,
-                    block.network.isPrivate
+                    block.network.isPrivate, !isOfSwarm || isInternal
                 {
                     trace.note(.reverse(block: "\(block)", why: "holds \(subnet)"))
                     return .noData(.network(index))
@@ -417,7 +410,7 @@ extension View {
             trace.note(.lacks(type: type))
             return .noData(.resolver)
         }
-        if type == .any, !isDocker { return .synthetic(.minimalAny) }
+        if type == .any, !isDocker, !isOfSwarm { return .synthetic(.minimalAny) }
         return .forward(group)
     }
 
@@ -462,14 +455,14 @@ extension View {
 
 extension NetworkTable {
     /// The answer to ANY: exactly one set (RFC 8482 §4.1), preferably an address.
-    fileprivate func anySet(in found: Found) -> SetPlace? {
+    func anySet(in found: Found) -> SetPlace? {
         for preferred in [RecordType.a, .aaaa, .srv, .txt] {
             if let index = set(of: preferred, in: found) { return index }
         }
         return firstSet(in: found)
     }
 
-    fileprivate func hasAddress(_ found: Found) -> Bool {
+    func hasAddress(_ found: Found) -> Bool {
         set(of: .a, in: found) != nil || set(of: .aaaa, in: found) != nil
     }
 }

@@ -23,7 +23,14 @@ package final class View: Sendable {
         }
     }
 
-    private enum ZoneKind { case none, beside, only }
+    /// What the zones in its tables are to a view.
+    package enum ZoneKind: Sendable {
+        case none
+        case beside
+        case only
+        /// The only one, and names may be missing in it.
+        case partial
+    }
 
     package let sandbox: String
     /// In priority order.
@@ -32,7 +39,7 @@ package final class View: Sendable {
     package let suffixOrder: [Int]
     /// Names at which a zone file has a SOA record.
     package let zoneApexes: [DomainName]
-    private let zoneKind: ZoneKind
+    let zoneKind: ZoneKind
     /// Whether zone files may answer for names that they do not contain.
     var hasZones: Bool { zoneKind != .none }
     package let profile: NamePolicy.Profile
@@ -52,14 +59,16 @@ package final class View: Sendable {
     /// The address of the resolver, and of `ns.NETWORK`.
     package let resolverAddress: IPAddress
     let scopes: NameScopes
+    /// Whether it belongs to a container of a swarm.
+    package var isOfSwarm: Bool { scopes.service != 0 }
     /// Whether it answers for the zones in its tables alone, as an `AuthoritativeZone` does.
-    var isAuthority: Bool { zoneKind == .only }
+    var isAuthority: Bool { zoneKind == .only || zoneKind == .partial }
 
     package init(
         sandbox: String,
         networks: [Network],
         zoneApexes: [DomainName],
-        hasZones: Bool,
+        zoneKind: ZoneKind,
         policy: NamePolicy,
         upstreams: UpstreamGroup,
         domains: [DomainRoute],
@@ -67,8 +76,7 @@ package final class View: Sendable {
         hasNdots: Bool,
         clients: [CIDR]?,
         resolverAddress: IPAddress,
-        scopes: NameScopes,
-        isAuthority: Bool = false
+        scopes: NameScopes
     ) {
         self.scopes = scopes
         self.sandbox = sandbox
@@ -77,7 +85,7 @@ package final class View: Sendable {
             (networks[$0].name.labelCount, $0) < (networks[$1].name.labelCount, $1)
         }
         self.zoneApexes = zoneApexes
-        zoneKind = isAuthority ? .only : hasZones ? .beside : .none
+        self.zoneKind = zoneKind
         profile = policy.profile
         negativeTTL = policy.negativeTTL
         self.upstreams = upstreams

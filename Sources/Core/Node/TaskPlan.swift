@@ -224,7 +224,7 @@ package struct TaskPlan: Sendable {
             }
             let container = standalone?.container ?? task.status.container?.id ?? ""
             if NameRule.isContainerID(container) { endpoint.containerID = container }
-            var aliases = [hostname]
+            var aliases = [hostname].filter(NameRule.isName)
             if let standalone {
                 let own = standalone.connections.filter {
                     assignment.attachment(of: $0)?.network == network.id
@@ -234,10 +234,11 @@ package struct TaskPlan: Sendable {
                 let service = task.template.value.serviceAnnotations.name
                 if task.slot > 0 { aliases.insert("\(service).\(task.slot)", at: 0) }
                 addService(to: &endpoint, on: network.id)
-                if !isStarting, !network.spec.isIngress { endpoint.ports = ports(exposed: exposed) }
+                if !network.spec.isIngress { endpoint.ports = ports(exposed: exposed) }
             }
             for alias in aliases
-            where NameRule.isName(alias) && alias != name && !endpoint.taskAliases.contains(alias) {
+            where NameRule.isAlias(alias) && alias != name && !endpoint.taskAliases.contains(alias)
+            {
                 endpoint.taskAliases.append(alias)
             }
             return endpoint
@@ -272,7 +273,7 @@ package struct TaskPlan: Sendable {
         let service = task.template.value.serviceAnnotations.name
         let aliases =
             task.template.value.networks.first { $0.target == "\(network)" }?.aliases ?? []
-        endpoint.aliases = aliases.filter { NameRule.isName($0) && $0 != service }
+        endpoint.aliases = aliases.filter { NameRule.isAlias($0) && $0 != service }
         guard NameRule.isName(service) else { return }
         endpoint.service = service
         endpoint.serviceID = task.service.map { "\($0)" }
@@ -283,11 +284,32 @@ package struct TaskPlan: Sendable {
     }
 }
 
+extension TaskPlan {
+    /// The warning for an alias that gives a container no name; nil for a valid one.
+    package static func warning(ofAlias alias: String) -> String? {
+        if NameRule.isAlias(alias) { return nil }
+        let isShort = alias.hasPrefix("*") && NameRule.isAlias(alias + ".a.b")
+        guard isShort else { return "aliases has no effect: one of them is not a DNS name" }
+        return
+            "the alias \(alias) has no effect: a wildcard needs two labels after it, as in *.example.com"
+    }
+}
+
 extension Assignment {
+    /// The subnets of the node's networks, whose reverse names are local.
+    package var declaredSubnets: [DomainName: [CIDR]] {
+        var all: [DomainName: [CIDR]] = [:]
+        for network in allNetworks {
+            guard let name = try? DomainName(network.domain ?? "") else { continue }
+            all[name] = network.subnets?.map(\.block)
+        }
+        return all
+    }
+
     /// The services on the node's networks, for its resolvers.
     package var declaredServices: [DomainName: [DeclaredService]] {
         func domain(_ text: String?) -> DomainName? {
-            text.flatMap { NameRule.isName($0) ? try? DomainName($0) : nil }
+            text.flatMap { NameRule.isAlias($0) ? try? DomainName($0) : nil }
         }
         var all: [DomainName: [DeclaredService]] = [:]
         for (id, known) in names {

@@ -248,7 +248,15 @@ struct RegistryLog: ~Copyable {
     }
 
     private static func item(_ endpoint: Endpoint) -> JSONValue {
-        var item: JSONValue = ["endpoint": RequestMapping.request(endpoint).json]
+        // A request cannot have wildcards, and earlier versions would skip the whole record.
+        var request = RequestMapping.request(endpoint)
+        request.aliases.removeAll { !NameRule.isName($0) }
+        request.taskAliases.removeAll { !NameRule.isName($0) }
+        var item: JSONValue = ["endpoint": request.json]
+        for (key, names) in [("aliases", endpoint.aliases), ("taskAliases", endpoint.taskAliases)]
+        where names.contains(where: \.isWildcard) {
+            item[key] = .strings(names.map { "\($0)" })
+        }
         if endpoint.drained { item["drained"] = true }
         if endpoint.isStarting { item["starting"] = true }
         if case .process(_, let startTime) = endpoint.tie {
@@ -328,6 +336,11 @@ struct RegistryLog: ~Copyable {
             startTime: startTime,
             at: now
         )
+        func names(_ key: String) throws -> [DomainName]? {
+            try item[key]?.arrayValue?.map { try DomainName($0.stringValue ?? "") }
+        }
+        if let all = try names("aliases") { endpoint.aliases = all }
+        if let all = try names("taskAliases") { endpoint.taskAliases = all }
         endpoint.drained = item["drained"] == .bool(true)
         endpoint.isStarting = item["starting"] == .bool(true)
         return endpoint

@@ -50,7 +50,7 @@ struct AliasChain: Sendable {
         let kept = next.bytes.count + 1 - record.dropFirst(12).count
         guard hasRoom(for: DomainName.bytesMax + record.count) else { return }
         reply.body += target.bytes.dropFirst(kept) + [0]
-        add(rest: record.dropFirst(2))
+        reply.body += record.dropFirst(2)
         reply.answerCount += 1
     }
 
@@ -73,7 +73,7 @@ struct AliasChain: Sendable {
     mutating func add(_ record: ArraySlice<UInt8>) {
         guard hasRoom(for: owner.count + record.count) else { return }
         reply.body += owner
-        add(rest: record.dropFirst(2))
+        reply.body += record.dropFirst(2)
         reply.answerCount += 1
     }
 
@@ -81,7 +81,7 @@ struct AliasChain: Sendable {
     mutating func deny(_ record: [UInt8], owner: DomainName) {
         guard hasRoom(for: DomainName.bytesMax + record.count) else { return }
         reply.body += RecordEncoder.wire(owner)
-        add(rest: record.dropFirst(2))
+        reply.body += record.dropFirst(2)
         reply.authorityCount += 1
     }
 
@@ -93,17 +93,6 @@ struct AliasChain: Sendable {
         if reply.body.count + bytes <= MessageSize.streamMax / 2 { return true }
         reply.isTruncated = true
         return false
-    }
-
-    /// Adds type, class, TTL and data after an owner.
-    private mutating func add(rest: ArraySlice<UInt8>) {
-        let ttlAt = reply.body.count + 4
-        reply.body += rest
-        mark(ttlAt)
-    }
-
-    private mutating func mark(_ ttlAt: Int) {
-        reply.marks.append(.init(ttlAt: UInt16(ttlAt), end: UInt16(reply.body.count)))
     }
 
     private static func pointer(to offset: Int) -> [UInt8] {
@@ -133,9 +122,7 @@ struct AliasChain: Sendable {
                 bytes[ttlAt + byte] = UInt8(truncatingIfNeeded: ttl >> UInt32(24 - 8 * byte))
             }
             guard hasRoom(for: bytes.count) else { return false }
-            let start = reply.body.count
             reply.body += bytes
-            mark(start + ttlAt)
             if record.section == .answer {
                 reply.answerCount += 1
             } else {

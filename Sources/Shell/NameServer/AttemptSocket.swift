@@ -7,40 +7,58 @@ import Names
 ///
 /// Over TCP it sends and receives as the socket allows; both buffers are bounded.
 final class AttemptSocket {
-    let attempt: Forwarder.Attempt
-    let id: UInt16
+    private(set) var attempt: Forwarder.Attempt
+    private(set) var id: UInt16 = 0
     /// Source port; with the id it identifies our own query if it comes back to us.
-    let port: UInt16
+    private(set) var port: UInt16 = 0
     /// Time when the query was sent.
-    let since: Moment
-    let descriptor: Descriptor
+    private(set) var since = Moment.zero
+    private var descriptor: Descriptor?
+    /// The descriptor's number; -1 once it is closed.
+    private(set) var raw: Int32 = -1
     /// The query, without the length prefix of TCP.
-    let query: [UInt8]
+    private(set) var query: [UInt8] = []
     /// False once the reply is no longer needed.
-    var isWanted = true
-    private let outbox: [UInt8]
+    var isWanted = false
     private var sent = 0
     private var inbox: [UInt8] = []
 
-    init(
+    init(_ attempt: Forwarder.Attempt) { self.attempt = attempt }
+
+    /// Prepares an attempt, in the memory of the one before.
+    func begin(
         _ attempt: Forwarder.Attempt,
-        id: UInt16,
+        _ descriptor: consuming Descriptor,
         port: UInt16,
-        query: [UInt8],
-        at now: Moment,
-        _ descriptor: consuming Descriptor
+        _ random: inout RandomPool,
+        at now: Moment
     ) {
-        self.attempt = attempt
-        self.id = id
-        self.port = port
-        since = now
-        self.descriptor = descriptor
-        self.query = query
-        switch attempt.transport {
-        case .datagram: outbox = query
-        case .stream:
-            outbox = [UInt8(query.count >> 8), UInt8(truncatingIfNeeded: query.count)] + query
+        (self.attempt, self.port, id, since) = (attempt, port, random.uint16(), now)
+        (raw, isWanted, sent) = (descriptor.raw, true, 0)
+        self.descriptor = consume descriptor
+        let question = attempt.question
+        var flags = HeaderFlags.recursionDesired.rawValue
+        if question.checkingDisabled { flags |= HeaderFlags.checkingDisabled.rawValue }
+        if question.asksAuthentic { flags |= HeaderFlags.authenticData.rawValue }
+        query.removeAll(keepingCapacity: true)
+        QueryWriter.append(
+            id: id,
+            flags: HeaderFlags(rawValue: flags),
+            labels: question.name.bytes,
+            type: question.type,
+            dnssecOK: attempt.hasEDNS ? question.dnssecOK : nil,
+            to: &query
+        )
+        if attempt.variesLetters {
+            random.varyLetters(in: MessageSize.header..<questionEnd - 5, of: &query)
         }
+    }
+
+    /// Closing also removes the socket from the poller.
+    func close() {
+        raw = -1
+        if !inbox.isEmpty { inbox = [] }
+        descriptor = nil
     }
 
     /// End of the question section in `query`.
@@ -48,8 +66,13 @@ final class AttemptSocket {
 
     /// Writes as much as the socket accepts; returns whether the query is complete.
     func write() throws(SystemError) -> Bool {
-        sent += try Sockets.send(descriptor.raw, outbox, from: sent)
-        return sent == outbox.count
+        let message =
+            switch attempt.transport {
+            case .datagram: query
+            case .stream: [UInt8(query.count >> 8), UInt8(truncatingIfNeeded: query.count)] + query
+            }
+        sent += try Sockets.send(raw, message, from: sent)
+        return sent == message.count
     }
 
     /// Reads from TCP; returns the message once it is complete.
@@ -57,7 +80,7 @@ final class AttemptSocket {
     /// Throws: ECONNRESET when the connection ends earlier.
     func readStream(_ buffer: inout [UInt8]) throws(SystemError) -> [UInt8]? {
         while let count = try Sockets.receive(
-            descriptor.raw,
+            raw,
             into: &buffer,
             bytesMax: buffer.count
         ) {
@@ -107,7 +130,7 @@ struct Judgement {
     /// The counter for a fault in the message, if any.
     let fault: WorkerCounters.Counter?
 
-    init(_ bytes: Span<UInt8>, _ socket: AttemptSocket) {
+    init(_ bytes: Span<UInt8>, _ socket: AttemptSocket, _ records: inout [ReplyWalker.Record]) {
         let number = socket.attempt.number
         guard let walked = try? ReplyWalker(bytes) else {
             if let bare = BareReply(bytes), bare.id == socket.id,
@@ -124,7 +147,7 @@ struct Judgement {
         }
         switch ReplyMatch(bytes, walked, to: socket) {
         case .ours:
-            input = .reply(attempt: number, UpstreamReply(bytes, walked))
+            input = .reply(attempt: number, UpstreamReply(bytes, walked, &records))
             fault = nil
         case .otherLetters:
             input = .otherLetters(attempt: number)
@@ -138,11 +161,16 @@ struct Judgement {
 
 /// Random numbers from the kernel, fetched in batches.
 struct RandomPool {
-    private var bytes: [UInt8] = []
+    private var bytes = [UInt8](repeating: 0, count: 256)
+    private var left = 0
 
     mutating func uint16() -> UInt16 {
-        if bytes.count < 2 { bytes = KernelRandom.bytes(256) }
-        return UInt16(bytes.removeLast()) << 8 | UInt16(bytes.removeLast())
+        if left == 0 {
+            KernelRandom.fill(&bytes)
+            left = bytes.count
+        }
+        left -= 2
+        return UInt16(bytes[left]) << 8 | UInt16(bytes[left + 1])
     }
 
     /// A random unprivileged port; a larger range makes forged replies harder (RFC 5452 §9.2).
@@ -154,20 +182,11 @@ struct RandomPool {
     }
 
     /// Randomises the letter case of a name, which makes forged replies harder.
-    mutating func letters(of labels: [UInt8]) -> [UInt8] {
+    mutating func varyLetters(in name: Range<Int>, of message: inout [UInt8]) {
         var bits: UInt16 = 0
-        var left = 0
-        return labels.map { byte in
-            guard (97...122).contains(byte) else { return byte }
-            if left == 0 {
-                bits = uint16()
-                left = 16
-            }
-            defer {
-                bits >>= 1
-                left -= 1
-            }
-            return bits & 1 == 1 ? byte & 0xdf : byte
+        for (count, index) in name.enumerated() {
+            bits = count % 16 == 0 ? uint16() : bits >> 1
+            if bits & 1 == 1, (97...122).contains(message[index]) { message[index] &= 0xdf }
         }
     }
 }

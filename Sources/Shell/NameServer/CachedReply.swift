@@ -27,8 +27,10 @@ struct CachedQuestion: Sendable {
 extension UpstreamClient {
     /// Finds the cached replies to a query, with and without DNSSEC records.
     mutating func cached(_ question: CachedQuestion, at now: Moment) -> [CachedReply] {
-        [false, true].compactMap { dnssecOK in
-            let asked = Forwarder.Question(
+        [(false, false), (false, true), (true, false), (true, true)].compactMap {
+            dnssecOK,
+            asksAuthentic in
+            var asked = Forwarder.Question(
                 name: question.name,
                 type: question.type,
                 dnssecOK: dnssecOK,
@@ -36,6 +38,7 @@ extension UpstreamClient {
                 group: question.group,
                 sandbox: question.slot
             )
+            asked.asksAuthentic = asksAuthentic
             var key = NameKey(seed: 0)
             key.load(question.name)
             guard let found = forwarder.cache.find(key, asked.selector, at: now) else { return nil }

@@ -1,64 +1,6 @@
-package import Base
+import Base
 package import DNSWire
 package import Names
-
-/// A query that was forwarded, kept until its reply arrives.
-package struct ForwardQuestion: Sendable {
-    package let id: UInt16
-    package let flags: HeaderFlags
-    /// The question section as the client sent it.
-    package let question: [UInt8]
-    package let type: RecordType
-    package let edns: EDNS?
-    /// Maximum reply size that the client accepts, in bytes.
-    package let limit: Int
-    package let profile: NamePolicy.Profile
-    package internal(set) var group: UpstreamGroup
-    /// The aliases followed so far; nil if the upstream is asked for the query's own name.
-    var chain: AliasChain?
-    /// Time of the client's query, if it continues after an earlier exchange.
-    var askedAt: Moment?
-    /// Sandbox and client for the query log; nil if the query is not logged.
-    var logged: Logged?
-
-    struct Logged: Sendable {
-        let sandbox: String
-        let client: SocketEndpoint
-        let isStream: Bool
-    }
-
-    /// Copies the question of a parsed query.
-    package init(
-        _ query: borrowing QueryView,
-        over transport: Transport,
-        group: UpstreamGroup,
-        profile: NamePolicy.Profile
-    ) {
-        var question: [UInt8] = []
-        question.reserveCapacity(query.questionEnd - MessageSize.header)
-        for index in MessageSize.header..<query.questionEnd { question.append(query.bytes[index]) }
-        id = query.id
-        flags = query.flags
-        self.question = question
-        type = query.type
-        edns = query.edns
-        limit = ForwardedReply.limit(query.edns, transport)
-        self.profile = profile
-        self.group = group
-    }
-
-    /// The name as the client sent it, without its root byte.
-    package var labels: ArraySlice<UInt8> { question.dropLast(5) }
-
-    /// The name to ask the upstream for.
-    var askedName: DomainName {
-        if let chain { return chain.target }
-        guard let name = try? DomainName(wire: labels) else {
-            preconditionFailure("a question that was read has a well-formed name")
-        }
-        return name
-    }
-}
 
 /// Converts an upstream's reply to the client's: id, letter case, size limit and OPT record.
 package enum ForwardedReply {
@@ -67,7 +9,13 @@ package enum ForwardedReply {
         let id: UInt16
         let flags: HeaderFlags
         let edns: EDNS?
+        /// Maximum reply size that the client accepts, in bytes.
         let limit: Int
+
+        init(_ query: borrowing QueryView, over transport: Transport) {
+            (id, flags, edns) = (query.id, query.flags, query.edns)
+            limit = ForwardedReply.limit(edns, transport)
+        }
     }
 
     /// The age of a reply, and whether it is stale.
@@ -97,16 +45,23 @@ package enum ForwardedReply {
         _ age: Age,
         for question: ForwardQuestion
     ) -> [UInt8] {
-        let head = Head(
-            id: question.id,
-            flags: question.flags,
-            edns: question.edns,
-            limit: question.limit
-        )
+        var bytes: [UInt8] = []
+        append(reply, age, for: question, to: &bytes)
+        return bytes
+    }
+
+    static func append(
+        _ reply: UpstreamReply,
+        _ age: Age,
+        for question: ForwardQuestion,
+        to bytes: inout [UInt8]
+    ) {
         // A header, an OPT record with one extended error, and the reply's records.
-        let room = MessageSize.header + question.question.count + reply.body.count + 32
-        return [UInt8](capacity: min(room, question.limit)) { out in
-            write(reply, age, head, question.question.span, into: &out)
+        let room = MessageSize.header + question.questionBytes + reply.body.count + 32
+        bytes.append(addingCapacity: min(room, question.head.limit)) { out in
+            write(reply, age, question.head, questionBytes: question.questionBytes, into: &out) {
+                question.writeQuestion(into: &$0)
+            }
         }
     }
 
@@ -115,16 +70,19 @@ package enum ForwardedReply {
         _ reply: UpstreamReply,
         _ age: Age,
         _ head: Head,
-        _ question: Span<UInt8>,
-        into out: inout OutputSpan<UInt8>
+        questionBytes: Int,
+        into out: inout OutputSpan<UInt8>,
+        question: (inout OutputSpan<UInt8>) -> Void
     ) {
         let error = extendedError(reply, age)
         let optBytes = head.edns == nil ? 0 : ReplyWriter.optBytes(error: error, keepalive: nil)
-        let room = head.limit - MessageSize.header - question.count - optBytes
+        let room = head.limit - MessageSize.header - questionBytes - optBytes
         let cut = cut(reply, room: room, dnssecOK: head.edns?.dnssecOK ?? false)
         // Building an option set of another module is several times slower than plain bits.
         var bits = HeaderFlags.response.rawValue | HeaderFlags.recursionAvailable.rawValue
         bits |= head.flags.rawValue & HeaderFlags.echoedBits
+        // The signatures of a stale reply may have expired.
+        if reply.isAuthentic, !age.isStale { bits |= HeaderFlags.authenticData.rawValue }
         if cut.isTruncated { bits |= HeaderFlags.truncated.rawValue }
         ReplyWriter.header(
             &out,
@@ -135,12 +93,10 @@ package enum ForwardedReply {
             authorities: cut.authorities,
             additionals: cut.additionals + (head.edns == nil ? 0 : 1)
         )
-        out.append(question, question.indices)
+        question(&out)
         var at = 0
-        for mark in reply.marks {
-            let end = Int(mark.end)
-            if end > cut.bytes { break }
-            let ttlAt = Int(mark.ttlAt)
+        while at < cut.bytes {
+            let (ttlAt, end) = reply.record(at: at)
             out.append(bytes: reply.body, at..<ttlAt)
             out.append(uint32: aged(reply.body, at: ttlAt, age))
             out.append(bytes: reply.body, ttlAt + 4..<end)
@@ -178,16 +134,16 @@ package enum ForwardedReply {
         // A negative answer without its authority section is incomplete; so is any answer for a
         // client that validates DNSSEC.
         if reply.answerCount == 0 || dnssecOK { cut.isTruncated = true }
-        while cut.bytes > room, cut.answers > 0 {
-            cut.isTruncated = true
-            cut.answers -= 1
-            cut.bytes = end(of: Int(cut.answers), in: reply)
+        if cut.bytes <= max(room, 0) { return cut }
+        (cut.bytes, cut.answers, cut.isTruncated) = (0, 0, true)
+        while case let end = reply.record(at: cut.bytes).end, end <= room {
+            (cut.bytes, cut.answers) = (end, cut.answers + 1)
         }
         return cut
     }
 
     private static func end(of records: Int, in reply: UpstreamReply) -> Int {
-        records == 0 ? 0 : Int(reply.marks[records - 1].end)
+        (0..<records).reduce(0) { at, _ in reply.record(at: at).end }
     }
 
     /// The TTL at an offset, reduced by the reply's age.
@@ -214,22 +170,22 @@ package enum ForwardedReply {
         _ error: ExtendedError,
         for question: ForwardQuestion
     ) -> [UInt8] {
-        [UInt8](capacity: question.question.count + 64) { out in
+        [UInt8](capacity: question.questionBytes + 64) { out in
             let isDocker = question.profile == .docker
             var bits = HeaderFlags.response.rawValue
             if !isDocker { bits |= HeaderFlags.recursionAvailable.rawValue }
-            bits |= question.flags.rawValue & HeaderFlags.echoedBits
-            let edns = isDocker ? nil : question.edns
+            bits |= question.head.flags.rawValue & HeaderFlags.echoedBits
+            let edns = isDocker ? nil : question.head.edns
             ReplyWriter.header(
                 &out,
-                id: question.id,
+                id: question.head.id,
                 flags: bits | UInt16(ResponseCode.servFail.rawValue),
                 questions: 1,
                 answers: 0,
                 authorities: 0,
                 additionals: edns == nil ? 0 : 1
             )
-            out.append(bytes: question.question)
+            question.writeQuestion(into: &out)
             if let edns {
                 ReplyWriter.opt(
                     &out,

@@ -39,7 +39,7 @@ extension Responder {
             var question = ForwardQuestion(
                 query,
                 over: transport,
-                group: group,
+                route: ForwardRoute(group: group),
                 profile: published.view.profile
             )
             question.chain = chain
@@ -67,7 +67,7 @@ extension Responder {
             return ForwardedReply.bytes(chain.reply, .fresh, for: question)
         case .outside(let group) where !group.upstreams.isEmpty:
             question.chain = chain
-            question.group = group
+            question.route = ForwardRoute(group: group)
             return nil
         case .outside, .endless:
             return ForwardedReply.failure(ExtendedError(.noReachableAuthority), for: question)
@@ -100,7 +100,7 @@ extension Responder {
             case .synthetic(let synthetic):
                 chain.add(Self.record(synthetic, view)[...])
                 return .here(.noError)
-            case .forward(let group): return .outside(group)
+            case .forward(let group), .supplement(let group): return .outside(group)
             // The alias exists, but the rest must not be forwarded.
             case .refuse: return .here(published.isModern ? .nxDomain : .servFail)
             case .noData(let authority):

@@ -17,7 +17,7 @@ package struct Responder: ~Copyable {
     package typealias Forward = (
         borrowing QueryView,
         borrowing NameKey,
-        UpstreamGroup,
+        ForwardRoute,
         inout OutputSpan<UInt8>
     ) -> Outcome
 
@@ -220,7 +220,11 @@ package struct Responder: ~Copyable {
         case .refuse(.otherZone):
             return refuse(query, .refused, .notAuthoritative, view, &out)
         case .forward(let group):
-            return pass(query, to: group, view, &out, forward)
+            return pass(query, to: group, isNameKnown: false, view, &out, forward)
+        case .supplement(let group):
+            return pass(query, to: group, isNameKnown: true, view, &out, forward)
+        case .refuse(.unknown):
+            return refuse(query, .servFail, .notReady, view, &out)
         }
         counters.add(.localAnswers)
         return .replied
@@ -263,17 +267,24 @@ package struct Responder: ~Copyable {
     private mutating func pass(
         _ query: borrowing QueryView,
         to group: UpstreamGroup,
+        isNameKnown: Bool,
         _ view: View,
         _ out: inout OutputSpan<UInt8>,
         _ forward: Forward
     ) -> Outcome {
-        guard query.flags.contains(.recursionDesired) || view.profile == .docker else {
+        guard query.flags.contains(.recursionDesired) || view.profile == .docker || view.isOfSwarm
+        else {
             return refuse(query, .refused, .notAuthoritative, view, &out)
         }
         guard !group.upstreams.isEmpty else {
             return refuse(query, .servFail, .noReachableAuthority, view, &out)
         }
-        return forward(query, key, group, &out)
+        var route = ForwardRoute(group: group)
+        route.isNameKnown = isNameKnown
+        // Only for a client that shows it knows the flag (RFC 6840 §5.8).
+        route.passesAuthentic =
+            view.isOfSwarm && (query.edns?.dnssecOK == true || query.flags.contains(.authenticData))
+        return forward(query, key, route, &out)
     }
 
     private mutating func refuse(

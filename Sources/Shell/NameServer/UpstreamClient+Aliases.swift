@@ -4,40 +4,40 @@ import Names
 
 /// Converts upstream replies to the clients' answers and follows their aliases.
 extension UpstreamClient {
-    /// The answer for a client, or the next query if the reply leaves an alias unresolved.
-    mutating func delivery(
-        of reply: UpstreamReply,
+    /// Queues the answer for a client, or the next query if the reply leaves an alias unresolved.
+    mutating func deliver(
+        _ reply: UpstreamReply,
         _ age: ForwardedReply.Age,
         to done: Waiting,
         at now: Moment
-    ) -> Delivery {
+    ) {
         let isOpen = reply.isOpenAlias && done.question.profile == .waggle
         var (reply, age) = (reply, age)
         let source: QueryLogEntry.Source = age.isStale ? .cache : .upstream
-        if isOpen || done.question.chain != nil {
+        if isOpen || done.question.hasChain {
             var question = done.question
-            let start = MessageSize.header + question.question.count
+            let start = MessageSize.header + question.questionBytes
             var chain = question.chain ?? AliasChain(at: question.askedName, start: start)
             guard chain.add(reply, age, type: question.type) else {
                 counters.add(.forwardFailures)
-                return failure(ExtendedError(.networkError), to: done, at: now)
+                return deliver(ExtendedError(.networkError), to: done, at: now)
             }
             if isOpen {
                 hasOpenAliases = true
                 counters.add(.forwardAnswers)
                 question.chain = chain
                 question.askedAt = done.since
-                return Delivery(client: done.client, next: (question, done.slot))
+                return outbox.add(question, slot: done.slot, for: done.client)
             }
             (reply, age) = (chain.reply, .fresh)
         }
+        done.question.route.adapt(&reply)
         counters.add(.forwardAnswers)
         counters.addGiven(reply.code, slot: done.slot)
         note(done, reply.code, source, at: now)
-        return Delivery(
-            client: done.client,
-            bytes: ForwardedReply.bytes(reply, age, for: done.question)
-        )
+        outbox.add(for: done.client) {
+            ForwardedReply.append(reply, age, for: done.question, to: &$0)
+        }
     }
 
     /// Limits the time of all exchanges for a client together to that of one.
@@ -47,23 +47,20 @@ extension UpstreamClient {
 
     /// Answers clients whose exchanges took too long with a failure.
     mutating func expireClients(at now: Moment) {
-        let expired = deadlines.expire(at: now) { [waiting] in waiting[$0] != nil }
+        let expired = deadlines.expire(at: now) { [waiting] in waiting.contains($0.number) }
         for client in expired {
-            guard let done = waiting.removeValue(forKey: client) else { continue }
+            guard let done = waiting.remove(client.number) else { continue }
             counters.add(.forwardFailures)
-            known.append(failure(ExtendedError(.noReachableAuthority), to: done, at: now))
+            deliver(ExtendedError(.noReachableAuthority), to: done, at: now)
         }
     }
 
     /// SERVFAIL, including its counters and log entry.
-    func failure(_ error: ExtendedError, to done: Waiting, at now: Moment) -> Delivery {
+    mutating func deliver(_ error: ExtendedError, to done: Waiting, at now: Moment) {
         counters.add(ResponseCode.servFail)
         counters.sandboxes.add(.servFail, 1, slot: done.slot)
         note(done, UInt16(ResponseCode.servFail.rawValue), .upstream, at: now)
-        return Delivery(
-            client: done.client,
-            bytes: ForwardedReply.failure(error, for: done.question)
-        )
+        outbox.add(for: done.client) { $0 += ForwardedReply.failure(error, for: done.question) }
     }
 
     /// Records how long a client has waited and writes its log entry, if any.
@@ -75,11 +72,11 @@ extension UpstreamClient {
     ) {
         counters.forwarding.note(from: done.since, to: now)
         guard let logged = done.question.logged, let log = inbox.queryLog else { return }
-        let question = done.question
+        let (question, section) = (done.question, done.question.question)
         let isWritten = log.write(
             sandbox: logged.sandbox,
             client: logged.client,
-            labels: question.question.span.extracting(0..<question.labels.count),
+            labels: section.span.extracting(0..<section.count - 5),
             type: question.type,
             code: UInt8(code & 15),
             isStream: logged.isStream,
@@ -89,25 +86,25 @@ extension UpstreamClient {
         counters.add(isWritten ? .queriesLogged : .queryLogDropped)
     }
 
-    /// Answers from the cached reply for an alias's target; nil if an upstream must be asked.
+    /// Answers from the cached reply for an alias's target; false if an upstream must be asked.
     mutating func answerFromCache(
         _ question: Forwarder.Question,
         for client: Waiting,
         at now: Moment
-    ) -> Delivery? {
-        var key = NameKey(seed: 0)
+    ) -> Bool {
         key.load(question.name)
         guard let found = forwarder.cache.find(key, question.selector, at: now),
             !found.isStale || found.isPostponed
-        else { return nil }
+        else { return false }
         if found.isFailure {
             counters.add(.cacheFailures)
-            return failure(ExtendedError(.cachedError), to: client, at: now)
+            deliver(ExtendedError(.cachedError), to: client, at: now)
+            return true
         }
         counters.add(found.isStale ? .cacheStale : .cacheHits)
         let age = ForwardedReply.Age(seconds: found.age, isStale: found.isStale)
-        let delivery = delivery(of: forwarder.cache[found.place], age, to: client, at: now)
+        deliver(forwarder.cache[found.place], age, to: client, at: now)
         if found.wantsRefresh { forwarder.refresh(question, at: now) }
-        return delivery
+        return true
     }
 }

@@ -14,14 +14,6 @@ struct UpstreamClient: ~Copyable {
         case stream(token: UInt64)
     }
 
-    /// An answer that is ready to be sent.
-    struct Delivery {
-        let client: Client
-        var bytes: [UInt8] = []
-        /// The next query and its sandbox's slot, if an alias must be resolved first.
-        var next: (question: ForwardQuestion, slot: Int)?
-    }
-
     struct Waiting {
         let client: Client
         let question: ForwardQuestion
@@ -34,21 +26,20 @@ struct UpstreamClient: ~Copyable {
     let inbox: WorkerInbox
     private let descriptorMax: Int32
     var forwarder: Forwarder
-    var waiting: [Forwarder.ClientID: Waiting] = [:]
+    /// By the numbers of the clients.
+    var waiting = NumberTable<Waiting>()
     /// When clients that wait for several exchanges get a failure.
     var deadlines = ClientDeadlines()
-    /// Open attempts by the forwarder's numbers.
-    private var sockets: [UInt64: AttemptSocket] = [:]
-    /// The same by source port and id, to detect our own queries when they come back.
-    private var ownQuestions: [UInt32: UInt64] = [:]
+    var sockets = AttemptSockets()
     /// Attempts whose queries have not been sent yet.
     private var unsent: [AttemptSocket] = []
-    /// Answers from the cache for aliases' targets, until `settle` returns them.
-    var known: [Delivery] = []
+    var outbox = ReplyOutbox()
     /// Whether the cache may contain a reply with an unresolved alias.
     var hasOpenAliases = false
+    /// For names that aliases lead to.
+    var key = NameKey(seed: 0)
     private var nextClient: UInt64 = 0
-    private var random = RandomPool()
+    private var records: [ReplyWalker.Record] = []
     private var buffer = [UInt8](repeating: 0, count: 65_536)
 
     /// `descriptorMax` is the highest descriptor number for a socket to an upstream.
@@ -67,8 +58,9 @@ struct UpstreamClient: ~Copyable {
     }
 
     var nextWake: Moment? {
-        guard let next = forwarder.nextWake?.moment else { return deadlines.next }
-        return min(next, deadlines.next ?? next)
+        let never = Moment.distantFuture
+        let next = min(forwarder.nextWake?.moment ?? never, deadlines.next ?? never)
+        return next == never ? nil : next
     }
 
     /// Statistics that only this worker has.
@@ -88,22 +80,17 @@ struct UpstreamClient: ~Copyable {
     mutating func flush(_ name: DomainName?) -> Int { forwarder.flush(name) }
 
     /// Whether any client waits for an answer.
-    var isWaitedFor: Bool { !waiting.isEmpty }
+    var isWaitedFor: Bool { waiting.count > 0 }
 
     /// Answers all waiting clients with SERVFAIL.
-    mutating func abandon() -> [Delivery] {
-        let clients = waiting.sorted { $0.key.number < $1.key.number }.map { $0.value }
-        waiting.removeAll()
-        return clients.map { client in
+    mutating func abandon() {
+        for number in waiting.keys {
+            guard let done = waiting.remove(number) else { continue }
             counters.add(.forwardFailures)
             counters.add(ResponseCode.servFail)
-            return Delivery(
-                client: client.client,
-                bytes: ForwardedReply.failure(
-                    ExtendedError(ExtendedError.Code.notReady),
-                    for: client.question
-                )
-            )
+            outbox.add(for: done.client) {
+                $0 += ForwardedReply.failure(ExtendedError(.notReady), for: done.question)
+            }
         }
     }
 
@@ -115,53 +102,48 @@ struct UpstreamClient: ~Copyable {
         _ query: borrowing QueryView,
         over transport: Transport,
         in published: PublishedView,
-        _ group: UpstreamGroup,
+        _ route: ForwardRoute,
         into out: inout OutputSpan<UInt8>
     ) -> Bool {
         if forwarder.cache.isEmpty { return false }
+        // Without recursion, a cached reply would tell what others have asked.
+        if query.flags.rawValue & HeaderFlags.recursionDesired.rawValue == 0, published.isModern {
+            return false
+        }
         let now = Clock.now()
-        let selector = ReplyCache.Selector(
+        var selector = ReplyCache.Selector(
             type: query.type,
             dnssecOK: query.edns?.dnssecOK ?? false,
             checkingDisabled: query.flags.contains(.checkingDisabled),
-            group: group.id
+            group: route.group.id
         )
+        selector.asksAuthentic = route.asksAuthentic(query.flags)
         guard let found = forwarder.cache.find(key, selector, at: now) else { return false }
         if found.isStale, !found.isPostponed { return false }
         // The alias must be resolved first.
         if forwarder.cache[found.place].isOpenAlias, published.isModern { return false }
-        let question = query.bytes.extracting(MessageSize.header..<query.questionEnd)
-        let head = ForwardedReply.Head(
-            id: query.id,
-            flags: query.flags,
-            edns: query.edns,
-            limit: ForwardedReply.limit(query.edns, transport)
-        )
-        counters.sandboxes.add(.cached, 1, slot: published.slot)
+        var reply = forwarder.cache[found.place]
+        var age = ForwardedReply.Age(seconds: found.age, isStale: found.isStale)
         if found.isFailure {
-            counters.add(.cacheFailures)
-            counters.addGiven(UInt16(ResponseCode.servFail.rawValue), slot: published.slot)
-            let failure = UpstreamReply(
-                code: UInt16(ResponseCode.servFail.rawValue),
-                extendedError: ExtendedError(.cachedError).infoCode
+            let error = ExtendedError(.cachedError).infoCode
+            (reply, age) = (
+                UpstreamReply(code: UpstreamReply.servFailCode, extendedError: error), .fresh
             )
-            ForwardedReply.write(failure, .fresh, head, question, into: &out)
-            return true
         }
-        counters.add(found.isStale ? .cacheStale : .cacheHits)
-        let reply = forwarder.cache[found.place]
+        route.adapt(&reply)
+        counters.sandboxes.add(.cached, 1, slot: published.slot)
+        counters.add(found.isFailure ? .cacheFailures : found.isStale ? .cacheStale : .cacheHits)
         counters.addGiven(reply.code, slot: published.slot)
-        ForwardedReply.write(
-            reply,
-            .init(seconds: found.age, isStale: found.isStale),
-            head,
-            question,
-            into: &out
+        let (head, question) = (
+            ForwardedReply.Head(query, over: transport), MessageSize.header..<query.questionEnd
         )
+        ForwardedReply.write(reply, age, head, questionBytes: question.count, into: &out) {
+            $0.append(query.bytes, question)
+        }
         if found.wantsRefresh {
             counters.add(.cacheRefreshes)
             forwarder.refresh(
-                Self.question(key.name, selector, group, slot: published.slot),
+                Self.question(key.name, query.type, head, route, slot: published.slot),
                 at: now
             )
         }
@@ -170,18 +152,21 @@ struct UpstreamClient: ~Copyable {
 
     private static func question(
         _ name: DomainName,
-        _ selector: ReplyCache.Selector,
-        _ group: UpstreamGroup,
+        _ type: RecordType,
+        _ head: ForwardedReply.Head,
+        _ route: ForwardRoute,
         slot: Int
     ) -> Forwarder.Question {
-        Forwarder.Question(
+        var question = Forwarder.Question(
             name: name,
-            type: selector.type,
-            dnssecOK: selector.dnssecOK,
-            checkingDisabled: selector.checkingDisabled,
-            group: group,
+            type: type,
+            dnssecOK: head.edns?.dnssecOK ?? false,
+            checkingDisabled: head.flags.rawValue & HeaderFlags.checkingDisabled.rawValue != 0,
+            group: route.group,
             sandbox: slot
         )
+        question.asksAuthentic = route.asksAuthentic(head.flags)
+        return question
     }
 
     /// Adds a query; `settle` sends the queries of a batch together.
@@ -192,20 +177,19 @@ struct UpstreamClient: ~Copyable {
         at now: Moment
     ) {
         if case .datagram(_, let from, _) = client,
-            let attempt = ownQuestions[UInt32(from.port) << 16 | UInt32(question.id)]
+            let attempt = sockets.attempt(port: from.port, id: question.head.id)
         {
             counters.add(.forwardLoops)
             forwarder.handle(.looped(attempt: attempt), at: now)
-            close(attempt)
+            sockets.end(attempt)
             return
         }
-        let asked = Forwarder.Question(
-            name: question.askedName,
-            type: question.type,
-            dnssecOK: question.edns?.dnssecOK ?? false,
-            checkingDisabled: question.flags.contains(.checkingDisabled),
-            group: question.group,
-            sandbox: slot
+        let asked = Self.question(
+            question.askedName,
+            question.type,
+            question.head,
+            question.route,
+            slot: slot
         )
         counters.add(.forwarded)
         let waiter = Waiting(
@@ -214,34 +198,22 @@ struct UpstreamClient: ~Copyable {
             slot: slot,
             since: question.askedAt ?? now
         )
-        if question.chain != nil || hasOpenAliases,
-            let delivery = answerFromCache(asked, for: waiter, at: now)
-        {
-            known.append(delivery)
+        if question.hasChain || hasOpenAliases, answerFromCache(asked, for: waiter, at: now) {
             return
         }
         nextClient += 1
         let id = Forwarder.ClientID(number: nextClient)
-        waiting[id] = waiter
+        waiting.set(id.number, to: waiter)
         if question.askedAt != nil { bound(id, since: waiter.since) }
         forwarder.handle(.ask(asked, client: id), at: now)
     }
 
-    /// Sends the pending queries to upstreams; returns the answers that are already available.
-    mutating func settle(_ poller: borrowing Poller, at now: Moment) -> [Delivery] {
-        execute(poller, at: now)
-    }
-
-    mutating func wake(poller: borrowing Poller, at now: Moment) -> [Delivery] {
+    mutating func wake(at now: Moment) {
         forwarder.wake(at: now)
         expireClients(at: now)
-        return execute(poller, at: now)
     }
 
     // MARK: Sockets
-
-    /// The open attempt with this token; its socket stays open while the result is kept.
-    func socket(_ token: UInt64) -> AttemptSocket? { sockets[token & ~Worker.attemptBit] }
 
     /// Handles events of an attempt's socket.
     mutating func ready(
@@ -249,19 +221,19 @@ struct UpstreamClient: ~Copyable {
         _ ready: Poller.Interest,
         poller: borrowing Poller,
         at now: Moment
-    ) -> [Delivery] {
-        guard let socket = socket(token) else { return [] }
+    ) {
+        guard let socket = sockets[token & ~Worker.attemptBit] else { return }
         let number = socket.attempt.number
         do throws(SystemError) {
             if ready.isWritable, try socket.write() {
-                try poller.change(socket.descriptor.raw, token: token, to: .read)
+                try poller.change(socket.raw, token: token, to: .read)
             }
             if ready.isReadable {
                 switch socket.attempt.transport {
                 case .datagram: try readDatagrams(socket, at: now)
                 case .stream:
                     if let message = try socket.readStream(&buffer) {
-                        take(Judgement(message.span, socket), from: socket, at: now)
+                        take(Judgement(message.span, socket, &records), from: socket, at: now)
                     }
                 }
             }
@@ -269,10 +241,9 @@ struct UpstreamClient: ~Copyable {
             // An ICMP error reports an unreachable upstream, so there is no need to wait for the
             // timeout.
             counters.add(.upstreamUnreachable)
-            close(number)
+            sockets.end(number)
             forwarder.handle(.unreachable(attempt: number), at: now)
         }
-        return execute(poller, at: now)
     }
 
     private mutating func readDatagrams(
@@ -283,12 +254,16 @@ struct UpstreamClient: ~Copyable {
         for _ in 0..<repliesPerTurnMax where !isSettled(socket) {
             guard
                 let count = try Sockets.receive(
-                    socket.descriptor.raw,
+                    socket.raw,
                     into: &buffer,
                     bytesMax: buffer.count
                 )
             else { return }
-            take(Judgement(buffer.span.extracting(0..<count), socket), from: socket, at: now)
+            var records: [ReplyWalker.Record] = []
+            swap(&records, &self.records)
+            let judgement = Judgement(buffer.span.extracting(0..<count), socket, &records)
+            self.records = consume records
+            take(judgement, from: socket, at: now)
         }
     }
 
@@ -315,35 +290,25 @@ struct UpstreamClient: ~Copyable {
         _ opening: SocketOpening,
         poller: borrowing Poller,
         at now: Moment
-    ) -> [Delivery] {
+    ) {
         let number = opening.attempt.number
+        // Another upstream may have answered meanwhile.
+        guard forwarder.isWaiting(for: number) else { return }
         if let descriptor = opening.take() {
             start(opening.attempt, descriptor, port: opening.port, poller, at: now)
         } else {
             counters.add(.upstreamUnreachable)
             forwarder.handle(.unreachable(attempt: number), at: now)
         }
-        return execute(poller, at: now)
-    }
-
-    private mutating func close(_ number: UInt64) {
-        guard let socket = sockets.removeValue(forKey: number) else { return }
-        socket.isWanted = false
-        // Closing the descriptor also removes it from the poller.
-        ownQuestions[UInt32(socket.port) << 16 | UInt32(socket.id)] = nil
     }
 
     // MARK: Outputs
 
-    private mutating func execute(_ poller: borrowing Poller, at now: Moment) -> [Delivery] {
-        var deliveries = known
-        known = []
+    /// Sends the pending queries to upstreams, and puts the finished answers into the outbox.
+    mutating func settle(_ poller: borrowing Poller, at now: Moment) {
         repeat {
-            while let output = forwarder.next() {
-                carryOut(output, poller, at: now, &deliveries)
-            }
+            while let output = forwarder.next() { carryOut(output, poller, at: now) }
         } while sendAll(at: now)
-        return deliveries
     }
 
     /// Sends the queries of new attempts back to back, so that an upstream wakes only once;
@@ -355,7 +320,7 @@ struct UpstreamClient: ~Copyable {
             do throws(SystemError) {
                 _ = try socket.write()
             } catch {
-                close(socket.attempt.number)
+                sockets.end(socket.attempt.number)
                 fail(socket.attempt, error, at: now)
                 hasFailed = true
             }
@@ -367,22 +332,21 @@ struct UpstreamClient: ~Copyable {
     private mutating func carryOut(
         _ output: Forwarder.Output,
         _ poller: borrowing Poller,
-        at now: Moment,
-        _ deliveries: inout [Delivery]
+        at now: Moment
     ) {
         switch output {
         case .send(let attempt):
             open(attempt, poller, at: now)
         case .close(let attempt):
-            close(attempt)
+            sockets.end(attempt)
         case .answer(let client, let reply, let age, let isStale):
-            guard let done = waiting.removeValue(forKey: client) else { return }
+            guard let done = waiting.remove(client.number) else { return }
             let age = ForwardedReply.Age(seconds: age, isStale: isStale)
-            deliveries.append(delivery(of: reply, age, to: done, at: now))
+            deliver(reply, age, to: done, at: now)
         case .fail(let client, let failure):
-            guard let done = waiting.removeValue(forKey: client) else { return }
+            guard let done = waiting.remove(client.number) else { return }
             counters.add(failure == .limit ? .forwardLimited : .forwardFailures)
-            deliveries.append(self.failure(ExtendedError(failure), to: done, at: now))
+            deliver(ExtendedError(failure), to: done, at: now)
         }
     }
 
@@ -394,14 +358,14 @@ struct UpstreamClient: ~Copyable {
         counters.add(attempt.transport == .stream ? .upstreamStreams : .upstreamDatagrams)
         if case .sandbox = attempt.upstream.source {
             opener.open(
-                SocketOpening(attempt, port: random.port(), for: inbox),
+                SocketOpening(attempt, port: sockets.random.port(), for: inbox),
                 slot: attempt.question.sandbox
             )
             return
         }
         do throws(SystemError) {
             for _ in 0..<portTriesMax {
-                let port = random.port()
+                let port = sockets.random.port()
                 do throws(SystemError) {
                     let socket = try SocketOpening.socket(attempt, port: port)
                     start(attempt, socket, port: port, poller, at: now)
@@ -444,37 +408,9 @@ struct UpstreamClient: ~Copyable {
             fail(attempt, .outOfDescriptors("socket"), at: now)
             return
         }
-        let id = random.uint16()
-        let question = attempt.question
-        let query = QueryWriter.query(
-            id: id,
-            labels: attempt.variesLetters
-                ? random.letters(of: question.name.bytes) : question.name.bytes,
-            type: question.type,
-            checkingDisabled: question.checkingDisabled,
-            dnssecOK: question.dnssecOK,
-            hasEDNS: attempt.hasEDNS
-        )
-        let socket = AttemptSocket(
-            attempt,
-            id: id,
-            port: port,
-            query: query,
-            at: now,
-            descriptor
-        )
         do throws(SystemError) {
-            let token = attempt.number | Worker.attemptBit
-            switch attempt.transport {
-            case .datagram:
-                try poller.add(socket.descriptor.raw, token: token, for: .read)
-            case .stream:
-                // The socket becomes writable once it is connected.
-                try poller.add(socket.descriptor.raw, token: token, for: .write)
-            }
+            let socket = try sockets.add(attempt, descriptor, port: port, poller, at: now)
             if case .datagram = attempt.transport { unsent.append(socket) }
-            sockets[attempt.number] = socket
-            ownQuestions[UInt32(port) << 16 | UInt32(id)] = attempt.number
         } catch {
             fail(attempt, error, at: now)
         }

@@ -15,20 +15,28 @@ extension UpstreamReply {
     /// only trusted for what it was asked (RFC 2181 §5.4.1).
     package init(_ input: Span<UInt8>, _ walked: ReplyWalker) {
         var records: [ReplyWalker.Record] = []
-        records.reserveCapacity(walked.answerCount + walked.authorityCount + 2)
+        self.init(input, walked, &records)
+    }
+
+    /// The same with a list to reuse, so that a usual reply takes one allocation.
+    init(_ input: Span<UInt8>, _ walked: ReplyWalker, _ records: inout [ReplyWalker.Record]) {
+        records.removeAll(keepingCapacity: true)
         walked.records(input) { records.append($0) }
         let isPlain = records.allSatisfy { Self.isPlain(input, $0) }
-        let isChain = isPlain ? [] : Self.chain(input, records)
+        let isChain =
+            isPlain || Self.isOrderedChain(input, records) ? [] : Self.chain(input, records)
         self.init(
             code: walked.responseCode,
             isTruncated: walked.flags.contains(.truncated),
             hasOPT: walked.opt != nil,
             extendedError: walked.extendedError(input)
         )
+        isAuthentic = walked.flags.rawValue & HeaderFlags.authenticData.rawValue != 0
         for (index, record) in records.enumerated() {
             let ttl = Self.ttl(input, record)
             switch record.section {
-            case .answer where isPlain || isChain[index]: answerTTL = min(answerTTL ?? .max, ttl)
+            case .answer where isChain.isEmpty || isChain[index]:
+                answerTTL = min(answerTTL ?? .max, ttl)
             case .authority where record.type == .soa && denialTTL == nil:
                 denialTTL = min(ttl, input.uint32(at: record.end - 4))
             case .answer, .authority, .additional: break
@@ -37,9 +45,9 @@ extension UpstreamReply {
         if !isPlain, isChain.contains(false) || Self.readsTTL(input, walked, records) {
             rebuild(input, records, isChain)
         } else {
-            copy(input, walked, records)
+            copy(input, walked)
         }
-        boundDenial()
+        if denialTTL != nil { boundDenial() }
         isOpenAlias =
             code == Self.noErrorCode && denialTTL == nil
             && !walked.flags.contains(.recursionAvailable)
@@ -54,14 +62,24 @@ extension UpstreamReply {
 
     /// Limits the TTL of a negative answer's SOA record to its MINIMUM field (RFC 2308 §5).
     private mutating func boundDenial() {
-        for mark in marks.dropFirst(Int(answerCount)).prefix(Int(authorityCount)) {
-            let (at, end) = (Int(mark.ttlAt), Int(mark.end))
-            guard body[at - 4] == 0, body[at - 3] == UInt8(RecordType.soa.code) else { continue }
-            let minimum = body[end - 4..<end]
-            if minimum.lexicographicallyPrecedes(body[at..<at + 4]) {
-                body.replaceSubrange(at..<at + 4, with: Array(minimum))
-            }
+        var next = 0
+        for number in 0..<Int(answerCount) + Int(authorityCount) {
+            let (at, end) = record(at: next)
+            next = end
+            guard number >= answerCount, body[at - 4] == 0,
+                body[at - 3] == UInt8(RecordType.soa.code),
+                body[end - 4..<end].lexicographicallyPrecedes(body[at..<at + 4])
+            else { continue }
+            for byte in 0..<4 { body[at + byte] = body[end - 4 + byte] }
         }
+    }
+
+    /// The offsets in `body` of a record's TTL and of the next record.
+    func record(at start: Int) -> (ttlAt: Int, end: Int) {
+        var at = start
+        while body[at] != 0, body[at] < 0xc0 { at += 1 + Int(body[at]) }
+        at += body[at] == 0 ? 1 : 2
+        return (at + 4, at + 10 + (Int(body[at + 8]) << 8 | Int(body[at + 9])))
     }
 
     /// Whether the record is OPT, or an answer owned by the query's name without names in its
@@ -74,22 +92,9 @@ extension UpstreamReply {
     }
 
     /// Copies all bytes before the OPT record unchanged, which is the usual case.
-    private mutating func copy(
-        _ input: Span<UInt8>,
-        _ walked: ReplyWalker,
-        _ records: [ReplyWalker.Record]
-    ) {
-        let end = walked.opt?.lowerBound ?? input.count
-        body.reserveCapacity(end - walked.questionEnd)
-        for index in walked.questionEnd..<end { body.append(input[index]) }
-        for record in records where record.end <= end {
-            marks.append(
-                Mark(
-                    ttlAt: UInt16(record.ttlAt - walked.questionEnd),
-                    end: UInt16(record.end - walked.questionEnd)
-                )
-            )
-        }
+    private mutating func copy(_ input: Span<UInt8>, _ walked: ReplyWalker) {
+        let range = walked.questionEnd..<(walked.opt?.lowerBound ?? input.count)
+        body = [UInt8](capacity: range.count) { $0.append(input, range) }
         answerCount = UInt16(walked.answerCount)
         authorityCount = UInt16(walked.authorityCount)
         additionalCount = UInt16(walked.additionalBeforeOPT)
@@ -103,12 +108,10 @@ extension UpstreamReply {
         _ isChain: [Bool]
     ) {
         for (index, record) in records.enumerated() {
-            guard record.section != .additional, isChain[index] else { continue }
+            guard record.section != .additional, isChain.isEmpty || isChain[index] else { continue }
             let bytes = Self.expanded(input, record)
             guard body.count + bytes.count <= MessageSize.streamMax / 2 else { break }
-            let ttlAt = body.count + MessageName.expanded(input, record.ownerAt).count + 4
             body += bytes
-            marks.append(Mark(ttlAt: UInt16(ttlAt), end: UInt16(body.count)))
             if record.section == .answer { answerCount += 1 } else { authorityCount += 1 }
         }
     }
@@ -180,6 +183,22 @@ extension UpstreamReply {
     private static func ttl(_ input: Span<UInt8>, _ record: ReplyWalker.Record) -> UInt32 {
         let value = input.uint32(at: record.ttlAt)
         return value > UInt32(Int32.max) ? 0 : value
+    }
+
+    /// Whether each answer belongs to the name that the aliases before it lead to, as is usual.
+    private static func isOrderedChain(
+        _ input: Span<UInt8>,
+        _ records: [ReplyWalker.Record]
+    ) -> Bool {
+        guard records.count <= 4 * aliasesMax else { return false }
+        var (name, aliases) = (MessageSize.header, 0)
+        for record in records where record.section == .answer {
+            guard aliases <= aliasesMax, MessageName.same(input, name, record.ownerAt) else {
+                return false
+            }
+            if record.type == .cname { (name, aliases) = (record.dataAt, aliases + 1) }
+        }
+        return true
     }
 
     /// Whether each record may stay: answers for the query's name or its aliases, and all records

@@ -118,7 +118,7 @@ extension Worker {
             if let question {
                 stream.forwarded += 1
                 upstreamClient.ask(question, for: .stream(token: token), slot: stream.slot, at: now)
-                deliver(upstreamClient.settle(poller, at: now), at: now)
+                settle(at: now)
             }
         }
     }
@@ -139,13 +139,13 @@ extension Worker {
             as: published,
             in: tables,
             into: &out
-        ) { query, key, group, out in
+        ) { query, key, route, out in
             if upstreamClient.answerFromCache(
                 key,
                 query,
                 over: .stream,
                 in: published,
-                group,
+                route,
                 into: &out
             ) {
                 return .cached
@@ -153,7 +153,7 @@ extension Worker {
             question = ForwardQuestion(
                 query,
                 over: .stream,
-                group: group,
+                route: route,
                 profile: published.view.profile
             )
             return .forwarded

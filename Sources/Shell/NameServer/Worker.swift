@@ -27,7 +27,7 @@ struct Worker: ~Copyable {
     private static let timedBatches = 64
 
     let index: Int
-    private let inbox: WorkerInbox
+    private var inbox: WorkerInbox { upstreamClient.inbox }
     let board: SnapshotBoard
     let counters: WorkerCounters
     let poller: Poller
@@ -41,6 +41,8 @@ struct Worker: ~Copyable {
     var spare: Descriptor?
     /// Listeners with pending connections, served after the open connections.
     private var ringing: [SandboxSocket] = []
+    /// The queries of the current batch that go to upstreams.
+    private var forwards: [(index: Int, question: ForwardQuestion)] = []
     private var untimedBatches = 0
     /// The deadline for ending, once a stop was requested.
     private var stopsAt: Moment?
@@ -65,7 +67,6 @@ struct Worker: ~Copyable {
         )
         let spare = try Descriptor.spare()
         self.index = index
-        self.inbox = inbox
         self.board = board
         self.poller = poller
         counters = inbox.counters
@@ -97,7 +98,15 @@ struct Worker: ~Copyable {
         events.reserveCapacity(64)
         while !isOver(at: stopsAt == nil ? nil : Clock.now()) {
             do throws(SystemError) {
-                try poller.wait(until: deadline(), into: &events)
+                if upstreamClient.sockets.beside.isEmpty {
+                    try poller.wait(until: deadline(), into: &events)
+                } else if try poller.wait(
+                    until: deadline(),
+                    and: upstreamClient.sockets.beside,
+                    into: &events
+                ) {
+                    upstreamClient.sockets.handOver(to: poller)
+                }
             } catch {
                 // epoll_wait only fails for an invalid descriptor, and ours is valid.
                 preconditionFailure("\(error)")
@@ -108,7 +117,8 @@ struct Worker: ~Copyable {
             takeTurn(events)
         }
         // After a SERVFAIL a client retries at once instead of after seconds.
-        deliver(upstreamClient.abandon(), at: Clock.now())
+        upstreamClient.abandon()
+        settle(at: Clock.now())
         sockets.removeAll()
         streams.closeAll(poller)
     }
@@ -121,9 +131,21 @@ struct Worker: ~Copyable {
         let limit =
             events.count == 1 && !streams.hasQueued ? Self.batchMax : Self.sharedBatchMax
         resumeStreams()
-        for event in events { serve(event, limit: limit) }
+        // Replies first and together, so that a client with several queries wakes once.
+        var repliedAt: Moment?
+        for event in events where Self.isAttempt(event.token) {
+            let now = repliedAt ?? Clock.now()
+            upstreamClient.ready(token: event.token, event.ready, poller: poller, at: now)
+            repliedAt = now
+        }
+        if let repliedAt { settle(at: repliedAt) }
+        for event in events where !Self.isAttempt(event.token) { serve(event, limit: limit) }
         while let socket = ringing.popLast() { acceptStreams(socket) }
         tick()
+    }
+
+    private static func isAttempt(_ token: UInt64) -> Bool {
+        token & attemptBit != 0 && token != inboxToken
     }
 
     /// `now` is nil until a stop is requested.
@@ -151,7 +173,8 @@ struct Worker: ~Copyable {
         if nextWake == nil { return }
         let now = Clock.now()
         if let due = upstreamClient.nextWake, due <= now {
-            deliver(upstreamClient.wake(poller: poller, at: now), at: now)
+            upstreamClient.wake(at: now)
+            settle(at: now)
         }
         if let due = streams.nextDeadline(), due <= now { streams.expire(poller, at: now) }
     }
@@ -161,15 +184,6 @@ struct Worker: ~Copyable {
         let token = event.token
         if token == Self.inboxToken {
             takeCommands()
-        } else if token & Self.attemptBit != 0 {
-            let now = Clock.now()
-            // The client gets its reply before the socket is closed, which is slow.
-            withExtendedLifetime(upstreamClient.socket(token)) {
-                deliver(
-                    upstreamClient.ready(token: token, event.ready, poller: poller, at: now),
-                    at: now
-                )
-            }
         } else if token & Self.streamBit != 0 {
             serveStream(token, event.ready)
         } else if let socket = sockets[token] {
@@ -196,15 +210,14 @@ struct Worker: ~Copyable {
         let arrival = isTimed() ? Clock.now() : nil
         let tally = BatchTally(counters)
         counters.add(.datagramQueries, UInt64(count))
-        var forwards: [(index: Int, question: ForwardQuestion)] = []
         let snapshot = board.read(reader: index)
         if let snapshot, let published = snapshot.view(at: socket.slot) {
             if let tables = published.ownTables {
                 responder.now = Clock.now()
-                for item in 0..<count { answer(item, at: socket, published, tables, &forwards) }
+                for item in 0..<count { answer(item, at: socket, published, tables) }
             } else {
                 for item in 0..<count {
-                    answer(item, at: socket, published, snapshot.tables, &forwards)
+                    answer(item, at: socket, published, snapshot.tables)
                 }
             }
         } else {
@@ -224,7 +237,7 @@ struct Worker: ~Copyable {
                 counters.answering.note(nanoseconds: took, count: UInt64(queued))
             }
         }
-        forward(forwards, from: socket, token: token)
+        forward(from: socket, token: token)
     }
 
     private mutating func isTimed() -> Bool {
@@ -239,8 +252,7 @@ struct Worker: ~Copyable {
         _ item: Int,
         at socket: SandboxSocket,
         _ published: PublishedView,
-        _ tables: NameTables,
-        _ forwards: inout [(index: Int, question: ForwardQuestion)]
+        _ tables: NameTables
     ) {
         batch.reply(to: item) { datagram, out in
             if datagram.isTooLong {
@@ -259,13 +271,13 @@ struct Worker: ~Copyable {
                 as: published,
                 in: tables,
                 into: &out
-            ) { query, key, group, out in
+            ) { query, key, route, out in
                 if upstreamClient.answerFromCache(
                     key,
                     query,
                     over: .datagram,
                     in: published,
-                    group,
+                    route,
                     into: &out
                 ) {
                     return .cached
@@ -273,7 +285,7 @@ struct Worker: ~Copyable {
                 let question = ForwardQuestion(
                     query,
                     over: .datagram,
-                    group: group,
+                    route: route,
                     profile: published.view.profile
                 )
                 forwards.append((item, question))
@@ -292,13 +304,13 @@ struct Worker: ~Copyable {
     }
 
     private mutating func forward(
-        _ questions: [(index: Int, question: ForwardQuestion)],
         from socket: SandboxSocket,
         token: UInt64
     ) {
-        if questions.isEmpty { return }
+        if forwards.isEmpty { return }
+        defer { forwards.removeAll(keepingCapacity: true) }
         let now = Clock.now()
-        for (item, question) in questions {
+        for (item, question) in forwards {
             guard let client = batch.source(of: item) else { continue }
             let waiting = UpstreamClient.Client.datagram(
                 socket: SocketToken(value: token),
@@ -307,28 +319,39 @@ struct Worker: ~Copyable {
             )
             upstreamClient.ask(question, for: waiting, slot: socket.slot, at: now)
         }
-        deliver(upstreamClient.settle(poller, at: now), at: now)
+        settle(at: now)
     }
 
-    mutating func deliver(_ deliveries: [UpstreamClient.Delivery], at now: Moment) {
-        for delivery in deliveries {
-            if let (question, slot) = delivery.next {
-                resume(question, for: delivery.client, slot: slot, at: now)
-                continue
-            }
-            switch delivery.client {
-            case .datagram(let token, let client, let control):
+    /// Carries out what the forwarder has decided, and sends the answers that are ready.
+    mutating func settle(at now: Moment) {
+        upstreamClient.settle(poller, at: now)
+        while !upstreamClient.outbox.isEmpty, let item = upstreamClient.outbox.next() {
+            switch (item.content, item.client) {
+            case (.question(let question, let slot), _):
+                resume(question, for: item.client, slot: slot, at: now)
+            case (.reply(let range), .stream(let token)):
+                streams.deliver(
+                    Array(upstreamClient.outbox.bytes[range]),
+                    to: token,
+                    poller,
+                    at: now
+                )
+            case (.reply(let range), .datagram(let token, let address, let control)):
                 // If the sandbox has been removed meanwhile, drop its answers.
                 guard let socket = sockets[token.value] else { continue }
                 do throws(SystemError) {
-                    try Self.send(delivery.bytes, from: socket, to: client, control)
+                    try Self.send(
+                        upstreamClient.outbox.bytes[range],
+                        from: socket,
+                        to: address,
+                        control
+                    )
                 } catch {
                     counters.add(.repliesUnsent)
                 }
-            case .stream(let token):
-                streams.deliver(delivery.bytes, to: token, poller, at: now)
             }
         }
+        upstreamClient.sockets.closeEnded()
     }
 
     /// Continues at an alias that an upstream left unresolved, from the tables or with another
@@ -351,25 +374,25 @@ struct Worker: ~Copyable {
         _ = consume snapshot
         board.done(reader: index)
         if let reply {
-            deliver([.init(client: client, bytes: reply)], at: now)
+            upstreamClient.outbox.add(for: client) { $0 += reply }
         } else {
             upstreamClient.ask(question, for: client, slot: slot, at: now)
-            deliver(upstreamClient.settle(poller, at: now), at: now)
+            upstreamClient.settle(poller, at: now)
         }
     }
 
     /// Sends the reply to a forwarded query, truncated if it exceeds the interface's limit.
     private static func send(
-        _ reply: [UInt8],
+        _ reply: ArraySlice<UInt8>,
         from socket: SandboxSocket,
         to client: SocketEndpoint,
         _ control: [UInt8]
     ) throws(SystemError) {
         let raw = socket.descriptor.raw
         do throws(SystemError) {
-            try Sockets.send(raw, reply, to: client, control: control)
+            try Sockets.send(raw, part: reply, to: client, control: control)
         } catch  where error.isTooLong {
-            try Sockets.send(raw, TruncatedReply.of(reply), to: client, control: control)
+            try Sockets.send(raw, TruncatedReply.of(Array(reply)), to: client, control: control)
         }
     }
 
@@ -387,7 +410,8 @@ struct Worker: ~Copyable {
                 }
             case .opened(let opening):
                 let now = Clock.now()
-                deliver(upstreamClient.opened(opening, poller: poller, at: now), at: now)
+                upstreamClient.opened(opening, poller: poller, at: now)
+                settle(at: now)
             case .remove(let slots, let done):
                 for (token, socket) in sockets where slots.contains(socket.slot) {
                     poller.remove(socket.descriptor.raw)
@@ -403,7 +427,7 @@ struct Worker: ~Copyable {
                 let found = upstreamClient.cached(question, at: now)
                 inbox.cached.withLock { $0 = found }
                 done.raise()
-                deliver(upstreamClient.settle(poller, at: now), at: now)
+                settle(at: now)
             case .flush(let name, let count, let done):
                 count.add(upstreamClient.flush(name))
                 done.raise()

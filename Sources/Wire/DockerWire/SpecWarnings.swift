@@ -1,3 +1,4 @@
+import Node
 import Base
 import JSONWire
 import SwarmCore
@@ -106,8 +107,14 @@ extension SpecReview {
             }
             + directories.map(SocketMounts.warning) + ignoredOptions(in: spec)
             + unknownLabels(in: spec) + sharedVolumes(in: spec) + zonePorts(in: spec)
+            + aliases(in: spec)
         var seen: Set<String> = []
         return all.isEmpty ? .null : .strings(all.filter { seen.insert($0).inserted }.prefix(20))
+    }
+
+    private func aliases(in spec: ServiceSpec) -> [String] {
+        spec.attachments.filter { network(of: $0)?.spec.driverName != "host" }.flatMap(\.aliases)
+            .compactMap(TaskPlan.warning)
     }
 
     private func sharedVolumes(in spec: ServiceSpec) -> [String] {
@@ -118,9 +125,7 @@ extension SpecReview {
     }
 
     private func ignored(in spec: ServiceSpec) -> [Ignored] {
-        let aliases = spec.attachments.flatMap(\.aliases)
         let networks = spec.attachments.compactMap { network(of: $0)?.spec }
-        let isOnHost = networks.contains { $0.driverName == "host" }
         let isClosed = !networks.isEmpty && networks.allSatisfy(\.isInternal)
         let preferences = (spec.task.placement?.spreadOver ?? []).map { $0.lowercased() }
         let sysctls = spec.task.container?.sysctls ?? Labels()
@@ -130,11 +135,6 @@ extension SpecReview {
             (
                 "Networks", !spec.networks.isEmpty && !spec.task.networks.isEmpty,
                 "TaskTemplate.Networks replaces it"
-            ),
-            (
-                "aliases",
-                !isOnHost && aliases.contains { (try? DomainName($0)) == nil || $0.contains(" ") },
-                "one of them is not a DNS name"
             ),
             (
                 "ports: mode host", isClosed && spec.ports.contains { $0.mode == .host },

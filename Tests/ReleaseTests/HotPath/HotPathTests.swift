@@ -104,8 +104,8 @@ struct HotPathTests {
         #expect(upstream.replyCount >= 1000)
     }
 
-    /// Its socket, the message, the waiting client, the reply, and growing tables.
-    private static let forwardedAllocationsMax = 16.0
+    /// Its name and its reply, which the cache keeps; the cache itself grows a few times.
+    private static let forwardedAllocationsMax = 2.02
 
     @Test("64 queries need one system call to receive and one to answer")
     func systemCalls() async throws {

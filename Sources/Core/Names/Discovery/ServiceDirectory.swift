@@ -30,10 +30,13 @@ package struct DeclaredService: Hashable, Sendable {
 package struct ServiceDirectory: Sendable {
     /// In the order in which they were declared.
     let services: [DeclaredService]
+    /// Whether managers have declared the services, also if there are none.
+    let isOfSwarm: Bool
+    let subnets: [CIDR]
     private var placesByName: [DomainName: [Int]] = [:]
 
-    package init(_ services: [DeclaredService] = []) {
-        self.services = services
+    package init(_ declared: [DeclaredService]? = nil, subnets: [CIDR] = []) {
+        (services, isOfSwarm, self.subnets) = (declared ?? [], declared != nil, subnets.sorted())
         for (place, service) in services.enumerated() {
             for name in service.names { placesByName[name, default: []].append(place) }
         }
@@ -56,13 +59,30 @@ extension Registry {
     }
 
     /// Replaces the services of all networks of the swarm; this attaches the node to none of them.
-    package mutating func declare(_ all: [DomainName: [DeclaredService]]) -> Effect {
+    package mutating func declare(
+        _ all: [DomainName: [DeclaredService]],
+        subnets: [DomainName: [CIDR]] = [:]
+    ) -> Effect {
         var effect = Effect()
         for network in Set(all.keys).union(discovery.directories.keys).sorted() {
             let (old, new) = (directory(of: network).services, all[network] ?? [])
-            if old == new { continue }
-            discovery.directories[network] = new.isEmpty ? nil : ServiceDirectory(new)
-            if networks[network] == nil { continue }
+            let blocks = subnets[network]?.sorted() ?? []
+            let isSameNetwork =
+                discovery.directories[network]?.subnets == all[network].map { _ in blocks }
+            if old == new, isSameNetwork { continue }
+            discovery.directories[network] = all[network].map {
+                ServiceDirectory($0, subnets: blocks)
+            }
+            guard let state = networks[network] else { continue }
+            if !isSameNetwork {
+                if state.explicit == nil { declare(blocks, of: network, &effect) }
+                for task in allEndpoints(in: network) where !task.ports.isEmpty {
+                    touch(task, &effect)
+                }
+                for name in state.emptyServices.keys.sorted() {
+                    touch(ServiceKey(network: network, name: name), &effect)
+                }
+            }
             let (before, after) = (Set(old), Set(new))
             let changed = old.filter { !after.contains($0) } + new.filter { !before.contains($0) }
             for service in changed {

@@ -5,18 +5,23 @@ extension Forwarder {
     struct SharedKey: Hashable {
         let name: DomainName
         let selector: ReplyCache.Selector
+
+        func hash(into hasher: inout Hasher) {
+            hasher.combine(name)
+            hasher.combine(selector.word)
+        }
     }
 
     /// An open question.
     ///
     /// A class, so that it is changed in place; only this engine holds references to it.
     final class Exchange {
-        let number: UInt64
-        let question: Question
+        private(set) var number: UInt64 = 0
+        private(set) var question: Question
         /// Indices into the group's upstreams, in the order in which they are asked.
-        let order: [Int]
-        let since: Moment
-        var waiters: [ClientID]
+        var order: [Int] = []
+        private(set) var since = Moment.zero
+        var waiters: [ClientID] = []
         /// Number of attempts in turn, retransmissions included.
         var asked = 0
         /// Attempts that may still receive a reply.
@@ -37,22 +42,21 @@ extension Forwarder {
         var isLooped = false
         var extendedError: UInt16?
         /// Whether the cache has a stale reply for the clients.
-        let hasStale: Bool
+        var hasStale = false
 
-        init(
-            number: UInt64,
-            question: Question,
-            order: [Int],
-            since: Moment,
-            waiters: [ClientID],
-            hasStale: Bool
-        ) {
-            self.number = number
-            self.question = question
-            self.order = order
-            self.since = since
-            self.waiters = waiters
-            self.hasStale = hasStale
+        init(_ question: Question) { self.question = question }
+
+        /// Starts anew, and keeps the memory of its lists.
+        func begin(_ question: Question, number: UInt64, at now: Moment) {
+            (self.question, self.number, since) = (question, number, now)
+            order.removeAll(keepingCapacity: true)
+            waiters.removeAll(keepingCapacity: true)
+            open.removeAll(keepingCapacity: true)
+            if truncated != nil || lameReply != nil || denial != nil || !plain.isEmpty {
+                (truncated, lameReply, denial, plain, lame) = (nil, nil, nil, [], [])
+            }
+            (asked, strange, extendedError) = (0, 0, nil)
+            (isOutdated, sawReply, isLooped, hasStale) = (false, false, false, false)
         }
     }
 

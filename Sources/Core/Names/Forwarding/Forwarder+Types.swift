@@ -37,6 +37,8 @@ extension Forwarder {
         package let type: RecordType
         package let dnssecOK: Bool
         package let checkingDisabled: Bool
+        /// Whether to ask with the AD flag (RFC 6840 §5.7).
+        package var asksAuthentic = false
         package let group: UpstreamGroup
         /// The slot of the asking sandbox; capacity is shared fairly between sandboxes.
         package let sandbox: Int
@@ -58,12 +60,14 @@ extension Forwarder {
         }
 
         package var selector: ReplyCache.Selector {
-            ReplyCache.Selector(
+            var selector = ReplyCache.Selector(
                 type: type,
                 dnssecOK: dnssecOK,
                 checkingDisabled: checkingDisabled,
                 group: group.id
             )
+            selector.asksAuthentic = asksAuthentic
+            return selector
         }
     }
 

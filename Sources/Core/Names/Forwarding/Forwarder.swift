@@ -38,7 +38,8 @@ package struct Forwarder: ~Copyable, Engine {
     /// of the exchange.
     package static let denialMilliseconds: UInt64 = 1000
 
-    private static let onlyPlace = [0]
+    /// Ended exchanges that are kept for later questions.
+    private static let sparesMax = 64
 
     /// Maximum number of upstreams with stored health; the one asked longest ago is evicted first.
     package static let upstreamsMax = 1024
@@ -46,10 +47,12 @@ package struct Forwarder: ~Copyable, Engine {
     private let limits: Limits
     package var cache: ReplyCache
     var health: [Upstream: UpstreamHealth] = [:]
-    var exchanges: [UInt64: Exchange] = [:]
+    var exchanges = NumberTable<Exchange>()
+    private var spares: [Exchange] = []
     private var shared: [SharedKey: UInt64] = [:]
-    var attempts: [UInt64: OpenAttempt] = [:]
-    private var loads: [Int: Int] = [:]
+    var attempts = NumberTable<OpenAttempt>()
+    /// The number of exchanges of each sandbox, by its slot plus 1.
+    private var loads = NumberTable<Int>()
     private var waiterCount = 0
     private var nextNumber: UInt64 = 0
     private var silences = Heap<Timer>()
@@ -68,7 +71,7 @@ package struct Forwarder: ~Copyable, Engine {
     package var inFlight: Int { exchanges.count }
 
     /// Whether a reply to this attempt is still expected.
-    package func isWaiting(for attempt: UInt64) -> Bool { attempts[attempt] != nil }
+    package func isWaiting(for attempt: UInt64) -> Bool { attempts.contains(attempt) }
 
     /// All upstreams asked so far, in a fixed order.
     package var reports: [UpstreamReport] {
@@ -133,8 +136,8 @@ package struct Forwarder: ~Copyable, Engine {
     /// Nearly every question is answered long before its timeouts. Without this, thousands of dead
     /// timers would fill the heap and wake the owner for nothing.
     private mutating func forgetTimers() {
-        while let timer = silences.min, attempts[timer.subject] == nil { silences.removeMin() }
-        while let timer = ends.min, exchanges[timer.subject] == nil { ends.removeMin() }
+        while let timer = silences.min, !attempts.contains(timer.subject) { silences.removeMin() }
+        while let timer = ends.min, !exchanges.contains(timer.subject) { ends.removeMin() }
     }
 
     package var nextWake: (moment: Moment, reason: WakeReason)? {
@@ -178,7 +181,7 @@ package struct Forwarder: ~Copyable, Engine {
             outputs.append(.fail(client, .limit))
             return
         }
-        begin(question, sharedKey, waiters: [client], at: now)
+        begin(question, sharedKey, for: client, at: now)
     }
 
     /// Prefetches a cache entry that is about to expire.
@@ -188,31 +191,31 @@ package struct Forwarder: ~Copyable, Engine {
         guard !question.group.upstreams.isEmpty, shared[sharedKey] == nil,
             exchanges.count < limits.exchanges
         else { return }
-        begin(question, sharedKey, waiters: [], at: now)
+        begin(question, sharedKey, for: nil, at: now)
     }
 
     private mutating func begin(
         _ question: Question,
         _ sharedKey: SharedKey,
-        waiters: [ClientID],
+        for client: ClientID?,
         at now: Moment
     ) {
         nextNumber += 1
         let number = nextNumber
-        key.load(question.name)
-        let cached = cache.find(key, question.selector, at: now)
-        let exchange = Exchange(
-            number: number,
-            question: question,
-            order: order(question.group),
-            since: now,
-            waiters: waiters,
-            hasStale: cached?.isStale == true
-        )
-        exchanges[number] = exchange
+        let exchange = spares.popLast() ?? Exchange(question)
+        exchange.begin(question, number: number, at: now)
+        order(question.group, into: &exchange.order)
+        if !cache.isEmpty {
+            key.load(question.name)
+            exchange.hasStale = cache.find(key, question.selector, at: now)?.isStale == true
+        }
+        if let client {
+            exchange.waiters.append(client)
+            waiterCount += 1
+        }
+        exchanges.set(number, to: exchange)
         shared[sharedKey] = number
-        waiterCount += waiters.count
-        loads[question.sandbox, default: 0] += 1
+        addLoad(1, to: question.sandbox)
         ends.insert(
             Timer(
                 moment: now.advanced(milliseconds: Self.exchangeMilliseconds),
@@ -220,7 +223,7 @@ package struct Forwarder: ~Copyable, Engine {
                 reason: .exchangeOver
             )
         )
-        if cached?.isStale == true {
+        if exchange.hasStale {
             ends.insert(
                 Timer(
                     moment: now.advanced(milliseconds: Self.staleMilliseconds),
@@ -234,12 +237,15 @@ package struct Forwarder: ~Copyable, Engine {
     }
 
     /// Upstreams that are up in the given order, then the others.
-    private func order(_ group: UpstreamGroup) -> [Int] {
+    private func order(_ group: UpstreamGroup, into order: inout [Int]) {
         // A single upstream is asked whatever its state.
-        if group.upstreams.count == 1 { return Self.onlyPlace }
-        let places = group.upstreams.indices
-        let up = places.filter { health[group.upstreams[$0]]?.isDown != true }
-        return up + places.filter { health[group.upstreams[$0]]?.isDown == true }
+        if group.upstreams.count == 1 { return order.append(0) }
+        var up = 0
+        for place in group.upstreams.indices {
+            let isDown = health[group.upstreams[place]]?.isDown == true
+            order.insert(place, at: isDown ? place : up)
+            if !isDown { up += 1 }
+        }
     }
 
     /// Sends the next attempt in turn, unless the limit is reached.
@@ -255,7 +261,7 @@ package struct Forwarder: ~Copyable, Engine {
     /// Sends the question also to an upstream that is down, if a probe is due, to see whether it
     /// has recovered.
     private mutating func probe(_ exchange: Exchange, at now: Moment) {
-        guard exchange.open.count == 1 else { return }
+        guard exchange.open.count == 1, exchange.order.count > 1 else { return }
         let first = attempts[exchange.open[0]]?.upstream
         for upstream in exchange.question.group.upstreams
         where upstream != first && health[upstream]?.isDueForProbe(at: now) == true {
@@ -274,7 +280,11 @@ package struct Forwarder: ~Copyable, Engine {
         isProbe: Bool = false,
         at now: Moment
     ) {
-        let state = health[upstream] ?? UpstreamHealth()
+        var state = UpstreamHealth()
+        change(upstream) {
+            $0.asked(at: now)
+            state = $0
+        }
         let transport = upstream.isStreamOnly ? .stream : transport
         // Some upstreams drop messages with an OPT record; retry without one if the upstream never
         // sent any.
@@ -289,7 +299,7 @@ package struct Forwarder: ~Copyable, Engine {
             variesLetters: state.keepsLetters && !upstream.address.address.isPrivate,
             question: exchange.question
         )
-        attempts[attempt.number] = OpenAttempt(
+        let open = OpenAttempt(
             exchange: exchange,
             upstream: upstream,
             transport: transport,
@@ -297,7 +307,7 @@ package struct Forwarder: ~Copyable, Engine {
             isProbe: isProbe,
             sentAt: now
         )
-        change(upstream) { $0.asked(at: now) }
+        attempts.set(attempt.number, to: open)
         exchange.open.append(attempt.number)
         outputs.append(.send(attempt))
         if isProbe { return }
@@ -336,13 +346,14 @@ package struct Forwarder: ~Copyable, Engine {
         at now: Moment
     ) {
         end(exchange, at: now)
-        if !exchange.isOutdated {
+        if !exchange.isOutdated, reply.lifetimeSeconds > 0 || !cache.isEmpty {
             key.load(exchange.question.name)
             cache.insert(
                 key,
                 exchange.question.selector,
                 reply,
                 secondsMax: upstream.isInSandbox ? 0 : upstream.isStub ? limits.stubSeconds : .max,
+                name: exchange.question.name,
                 at: now
             )
         }
@@ -399,16 +410,17 @@ package struct Forwarder: ~Copyable, Engine {
 
     /// Removes an exchange with its attempts.
     private mutating func end(_ exchange: Exchange, at now: Moment) {
-        guard exchanges.removeValue(forKey: exchange.number) != nil else { return }
+        guard exchanges.remove(exchange.number) != nil else { return }
+        // Callers may read it until the next one begins.
+        if spares.count < Self.sparesMax { spares.append(exchange) }
         let question = exchange.question
         let sharedKey = SharedKey(name: question.name, selector: question.selector)
         // After a flush of the cache, a later exchange may have taken this key.
-        if shared[sharedKey] == exchange.number { shared[sharedKey] = nil }
+        if !exchange.isOutdated { shared.removeValue(forKey: sharedKey) }
         waiterCount -= exchange.waiters.count
-        let load = (loads[question.sandbox] ?? 1) - 1
-        loads[question.sandbox] = load > 0 ? load : nil
+        addLoad(-1, to: question.sandbox)
         for attempt in exchange.open {
-            guard let open = attempts.removeValue(forKey: attempt) else { continue }
+            guard let open = attempts.remove(attempt) else { continue }
             if open.isProbe || now.milliseconds(since: open.sentAt) >= Self.silenceMilliseconds {
                 change(open.upstream) { $0.failed(at: now) }
             }
@@ -417,7 +429,7 @@ package struct Forwarder: ~Copyable, Engine {
     }
 
     mutating func closed(_ number: UInt64) -> OpenAttempt? {
-        guard let open = attempts.removeValue(forKey: number) else { return nil }
+        guard let open = attempts.remove(number) else { return nil }
         open.exchange.open.removeAll { $0 == number }
         outputs.append(.close(attempt: number))
         return open
@@ -448,7 +460,7 @@ package struct Forwarder: ~Copyable, Engine {
     /// Replies to open exchanges may be outdated: they still go to the waiting clients, but not to
     /// the cache.
     package mutating func flush(_ name: DomainName?) -> Int {
-        for number in exchanges.keys.sorted() {
+        for number in exchanges.keys {
             guard let exchange = exchanges[number] else { continue }
             let question = exchange.question
             if let name, !question.name.isAtOrBelow(name) { continue }
@@ -460,19 +472,25 @@ package struct Forwarder: ~Copyable, Engine {
 
     // MARK: Fairness
 
+    private func load(of sandbox: Int) -> Int { loads[UInt64(sandbox) + 1] ?? 0 }
+
+    private mutating func addLoad(_ difference: Int, to sandbox: Int) {
+        let (number, new) = (UInt64(sandbox) + 1, load(of: sandbox) + difference)
+        if new > 0 { loads.set(number, to: new) } else { loads.remove(number) }
+    }
+
     /// Makes room for one more exchange of a sandbox; false when that sandbox already has its
     /// share.
     private mutating func makeRoom(for sandbox: Int, at now: Moment) -> Bool {
         if exchanges.count < limits.exchanges { return true }
-        let own = loads[sandbox] ?? 0
+        let own = load(of: sandbox)
         let active = loads.count + (own == 0 ? 1 : 0)
         if own >= max(1, limits.exchanges / active) { return false }
         var greediest = sandbox
-        for other in loads.keys.sorted()
-        where (loads[other] ?? 0) > (loads[greediest] ?? 0) {
+        for other in loads.keys.map({ Int($0 - 1) }) where load(of: other) > load(of: greediest) {
             greediest = other
         }
-        let oldest = exchanges.filter { $0.value.question.sandbox == greediest }.keys.min()
+        let oldest = exchanges.keys.first { exchanges[$0]?.question.sandbox == greediest }
         guard greediest != sandbox, let yielded = oldest.flatMap({ exchanges[$0] }) else {
             return false
         }

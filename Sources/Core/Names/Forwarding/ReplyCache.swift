@@ -29,6 +29,8 @@ package struct ReplyCache: ~Copyable {
         package let type: RecordType
         package let dnssecOK: Bool
         package let checkingDisabled: Bool
+        /// Whether the query has the AD flag.
+        package var asksAuthentic = false
         /// The id of the `UpstreamGroup`.
         package let group: UInt64
 
@@ -39,8 +41,10 @@ package struct ReplyCache: ~Copyable {
             self.group = group
         }
 
-        fileprivate var word: UInt64 {
-            group << 18 | UInt64(type.code) << 2 | (dnssecOK ? 2 : 0) | (checkingDisabled ? 1 : 0)
+        var word: UInt64 {
+            let flags: UInt64 =
+                (asksAuthentic ? 4 : 0) | (dnssecOK ? 2 : 0) | (checkingDisabled ? 1 : 0)
+            return group << 19 | UInt64(type.code) << 3 | flags
         }
     }
 
@@ -183,22 +187,24 @@ package struct ReplyCache: ~Copyable {
 
     /// Caches a reply for its TTL and replaces the old entry of the same question.
     ///
-    /// `secondsMax`: an additional limit, for upstreams that have their own cache.
+    /// `secondsMax`: an additional limit, for upstreams that have their own cache. `name`: the key's,
+    /// which spares a copy.
     package mutating func insert(
         _ key: borrowing NameKey,
         _ selector: Selector,
         _ reply: UpstreamReply,
         secondsMax: UInt32 = .max,
+        name: DomainName? = nil,
         at now: Moment
     ) {
         let seconds = min(reply.lifetimeSeconds, secondsMax)
         if seconds == 0 {
             // The old reply must not be used any more, not even as stale.
-            if let old = place(key, selector) { remove(old) }
+            if !isEmpty, let old = place(key, selector) { remove(old) }
             return
         }
         let until = now.advanced(milliseconds: UInt64(seconds) * 1000)
-        put(key, selector, reply, failures: 0, until: until, at: now)
+        put(key, name ?? key.name, selector, reply, failures: 0, until: until, at: now)
     }
 
     /// Caches a failure, unless there is a stale answer.
@@ -215,7 +221,7 @@ package struct ReplyCache: ~Copyable {
         }
         let seconds = min(UInt64(1) << UInt64(min(failures - 1, 8)), Self.failureSecondsMax)
         let until = now.advanced(milliseconds: seconds * 1000)
-        put(key, selector, reply, failures: failures, until: until, at: now)
+        put(key, key.name, selector, reply, failures: failures, until: until, at: now)
     }
 
     /// Allows a stale reply to be used at once for a while, because its refresh failed.
@@ -227,6 +233,7 @@ package struct ReplyCache: ~Copyable {
 
     private mutating func put(
         _ key: borrowing NameKey,
+        _ name: DomainName,
         _ selector: Selector,
         _ reply: UpstreamReply,
         failures: Int,
@@ -235,7 +242,7 @@ package struct ReplyCache: ~Copyable {
     ) {
         if let old = place(key, selector) { remove(old) }
         let bytes =
-            Self.entryBytes + key.byteCount + reply.body.count + 4 * reply.marks.count
+            Self.entryBytes + key.byteCount + reply.body.count
         guard limits.entries > 0, bytes <= limits.bytes else { return }
         while count >= limits.entries || byteCount + bytes > limits.bytes { evict() }
         growBuckets()
@@ -243,7 +250,7 @@ package struct ReplyCache: ~Copyable {
         let bucket = Int(truncatingIfNeeded: hash) & (buckets.count - 1)
         let entry = Entry(
             hash: hash,
-            name: key.name.bytes,
+            name: name.bytes,
             selector: selector,
             reply: reply,
             failures: failures,

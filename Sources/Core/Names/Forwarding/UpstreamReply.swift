@@ -1,25 +1,10 @@
 /// An upstream's reply with the fields that forwarding needs; the bytes are opaque.
 package struct UpstreamReply: Hashable, Sendable {
-    /// The position of one record in `body`.
-    package struct Mark: Hashable, Sendable {
-        /// Offset of its 32-bit TTL.
-        package let ttlAt: UInt16
-        /// Offset of the next record.
-        package let end: UInt16
-
-        package init(ttlAt: UInt16, end: UInt16) {
-            self.ttlAt = ttlAt
-            self.end = end
-        }
-    }
-
     /// The sections after the question, without OPT.
     ///
     /// Compressed names in it may point to the question, which starts at 12 and has the same
     /// length in every reply.
     package var body: [UInt8]
-    /// The records in `body`, in order.
-    package var marks: [Mark]
     package var answerCount: UInt16
     package var authorityCount: UInt16
     package var additionalCount: UInt16
@@ -28,6 +13,8 @@ package struct UpstreamReply: Hashable, Sendable {
     /// Whether the reply is truncated (TC).
     package var isTruncated: Bool
     package var hasOPT: Bool
+    /// Whether the upstream has validated it (AD).
+    package var isAuthentic = false
     /// Whether only its code and TC are usable: a header without a question, or followed by
     /// invalid bytes.
     package var isBare = false
@@ -46,7 +33,6 @@ package struct UpstreamReply: Hashable, Sendable {
 
     package init(
         body: [UInt8] = [],
-        marks: [Mark] = [],
         answerCount: UInt16 = 0,
         authorityCount: UInt16 = 0,
         additionalCount: UInt16 = 0,
@@ -58,7 +44,6 @@ package struct UpstreamReply: Hashable, Sendable {
         denialTTL: UInt32? = nil
     ) {
         self.body = body
-        self.marks = marks
         self.answerCount = answerCount
         self.authorityCount = authorityCount
         self.additionalCount = additionalCount

@@ -27,6 +27,26 @@ package enum NameRule {
             .allSatisfy { isLabel($0) }
     }
 
+    /// The labels that a wildcard alias needs after `*.`, so that it hides no top-level domain.
+    static let wildcardLabelsMin = 2
+
+    /// Whether `text` is a valid alias on a swarm's network: a name, or one like `*.example.com`.
+    package static func isAlias(_ text: String) -> Bool {
+        guard text.hasPrefix("*.") else { return isName(text) }
+        return isName("x" + text.dropFirst())
+            && text.split(separator: ".").count > wildcardLabelsMin
+    }
+
+    /// Whether `text` is a name that URLs may have: without `_`, and without `-` at a label's ends.
+    ///
+    /// Source: RFC 1123 §2.1.
+    package static func isHostName(_ text: String) -> Bool {
+        isName(text) && !text.utf8.contains(UInt8(ascii: "_"))
+            && text.utf8.split(separator: UInt8(ascii: ".")).allSatisfy {
+                $0.first != UInt8(ascii: "-") && $0.last != UInt8(ascii: "-")
+            }
+    }
+
     /// Whether `bytes` are a valid label.
     package static func isLabel(_ bytes: some Collection<UInt8>) -> Bool {
         (1...labelBytesMax).contains(bytes.count) && bytes.allSatisfy { isNameByte($0) }

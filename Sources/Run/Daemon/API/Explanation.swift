@@ -22,7 +22,8 @@ enum Explanation {
                     ? "none" : view.networks.map { "\($0.name)" }.joined(separator: ", then ")
             )
         ]
-        steps += found.map(step)
+        let isShared = found.contains(.shared(type: type))
+        steps += found.filter { $0 != .notOurs || !isShared }.map(step)
         let set = records(found, type, verdict, view, state.registry)
         let outcome = self.outcome(verdict, of: name, view, set)
         steps += outcome.steps
@@ -60,8 +61,7 @@ enum Explanation {
             steps += outcome(next.verdict, of: target, view, nil).steps
             verdict = next.verdict
         }
-        if case .forward(let group) = verdict, let slot = state.keeper.sandboxes[view.sandbox]?.slot
-        {
+        if let group = verdict.upstreams, let slot = state.keeper.sandboxes[view.sandbox]?.slot {
             let cached = state.server.cached(of: name, type, from: group, slot: slot)
             steps += cached.map { .init("cache", text($0, name)) }
             if cached.isEmpty { steps.append(.init("cache", "no reply for \(name) is cached")) }
@@ -99,6 +99,8 @@ enum Explanation {
         case .ours(let why):
             .init("authority", "this resolver is authoritative for the name: \(why)")
         case .reverse(let block, let why): .init("reverse", "\(block) is ours: \(why)")
+        case .shared(let type):
+            .init("records", "the name exists and has none of type \(type) here; other servers may")
         case .notOurs: .init("authority", "nothing local knows the name or owns it")
         case .blocked:
             .init("forwarding", "the sandbox is internal: queries are not forwarded")
@@ -142,7 +144,7 @@ enum Explanation {
             return Outcome(verdict: .noData, rcode: "NOERROR")
         case .nxDomain:
             return Outcome(verdict: .nxDomain, rcode: "NXDOMAIN")
-        case .refuse(.internalSandbox):
+        case .refuse(.internalSandbox), .refuse(.unknown):
             return Outcome(verdict: .refused, rcode: "SERVFAIL")
         case .refuse(.transfer), .refuse(.otherZone):
             return Outcome(verdict: .refused, rcode: "REFUSED")
@@ -154,11 +156,12 @@ enum Explanation {
                 rcode: "SERVFAIL",
                 steps: [.init("forwarding", "no upstream is configured")]
             )
-        case .forward(let group):
+        case .forward(let group), .supplement(let group):
+            let exception = if case .supplement = verdict { ", but never NXDOMAIN" } else { "" }
             let list = group.upstreams.map(text).joined(separator: ", then ")
             return Outcome(
                 verdict: .forward,
-                rcode: "as the upstream says",
+                rcode: "as the upstream says" + exception,
                 steps: [.init("forwarding", "asked: \(list)")]
             )
         }
@@ -197,7 +200,8 @@ enum Explanation {
             default: break
             }
         }
-        return records?.sets(for: view).first { $0.type == chosen }
+        if case .answer(let handle) = verdict { chosen = RecordType(handle.set.type) }
+        return records?.sets(for: view).first { $0.storedType == chosen }
     }
 
     private static func answers(_ set: RecordSet?, of name: DomainName) -> [String] {

@@ -188,7 +188,7 @@ enum Reports {
     ) -> [RecordReport] {
         var reports: [RecordReport] = []
         let isOfService = isOfService(owner, endpoint)
-        for set in derivation.records(of: owner, from: [endpoint]).sets {
+        for set in derivation.records(of: owner, from: [endpoint]).sets where !set.isUnderNetwork {
             for data in set.data
             where seen.insert(["\(owner)", "\(set.type)", data.text]).inserted {
                 var report = report(owner, set, data, endpoint, state)

@@ -39,7 +39,9 @@ final class TaskNames: Sendable {
         let names = assignment.names.map(\.value)
         if declared.withLock({ $0 == names }) { return }
         declared.withLock { $0 = names }
-        state.follow(state.registry.declare(assignment.declaredServices))
+        state.follow(
+            state.registry.declare(assignment.declaredServices, subnets: assignment.declaredSubnets)
+        )
     }
 
     /// Opens the resolver in the namespace of a process, or changes the one that is there.

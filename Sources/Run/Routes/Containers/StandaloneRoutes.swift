@@ -37,12 +37,17 @@ struct StandaloneRoutes: Sendable {
         do {
             request.body = try await containers.gates.add(to: body, of: id, isTask: false, engine)
                 .bytes
-            let reply = try await proxy.send(request).checked()
+            var reply = try await proxy.send(request).checked()
             user = reply.json?["Id"]?.stringValue
             var record = StandaloneContainer(id: id, container: user ?? "")
             (record.hasGate, record.mode, record.connections) = (true, wanted.mode, connections)
             for network in local { try await join(network, record) }
             _ = try await containers.add(record)
+            let warnings = connections.flatMap(\.aliases).compactMap(TaskPlan.warning)
+            if var created = reply.json, !warnings.isEmpty {
+                created["Warnings"] = .strings(created["Warnings"].texts + warnings.prefix(20))
+                reply.body = .json(created)
+            }
             return reply
         } catch {
             // The client never learns of this container.

@@ -28,12 +28,12 @@ package func fuzzQuery(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
                         as: place.view,
                         in: place.tables,
                         into: &out
-                    ) { query, _, group, _ in
+                    ) { query, _, route, _ in
                         forwarded =
                             ForwardQuestion(
                                 query,
                                 over: transport,
-                                group: group,
+                                route: route,
                                 profile: place.profile
                             ).question
                         return .forwarded

@@ -43,7 +43,7 @@ private func forward(_ reply: [UInt8], _ walked: ReplyWalker, _ additional: [UIn
         let question = ForwardQuestion(
             view,
             over: transport,
-            group: UpstreamGroup(id: 1, upstreams: []),
+            route: ForwardRoute(group: UpstreamGroup(id: 1, upstreams: [])),
             profile: .waggle
         )
         for age in [ForwardedReply.Age.fresh, .init(seconds: 9, isStale: true)] {
