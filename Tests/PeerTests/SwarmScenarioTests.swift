@@ -34,6 +34,9 @@ struct SwarmScenarioTests {
         }
     }
 
+    @Test("what resolves in a container of Docker's swarm resolves in ours")
+    func names() async throws { try await run("names") }
+
     @Test("a volume moves whole, or not at all")
     func volumes() async throws { try await run("volumes") }
 
