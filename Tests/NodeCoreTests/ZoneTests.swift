@@ -1,3 +1,5 @@
+import Seeds
+import Overlay
 import Base
 import DockerWire
 import JSONWire
@@ -10,7 +12,7 @@ import Testing
 @Suite("The zone for clients outside")
 struct ZoneTests {
     /// Nodes at 10.77.0.1 and so on; each also has an address 10.9.0.N.
-    private func swarm(_ names: [String] = ["a", "b", "c"]) throws -> ModelSwarm {
+    func swarm(_ names: [String] = ["a", "b", "c"]) throws -> ModelSwarm {
         var swarm = try testSwarm(nodes: names)
         for node in swarm.state.allNodes {
             var description = try #require(node.description)
@@ -28,7 +30,7 @@ struct ZoneTests {
         return swarm
     }
 
-    private func publish(
+    func publish(
         _ name: String,
         _ port: Int,
         mode: String = "ingress",
@@ -51,14 +53,23 @@ struct ZoneTests {
 
     private func zone(
         _ swarm: borrowing ModelSwarm,
-        alive: [UInt8] = [1, 2, 3]
+        alive: [UInt8] = [1, 2, 3],
+        ports: [PortNote?] = [nil, nil, nil],
+        listen: String = ""
     ) throws -> SwarmZone {
         let facts = ZoneFacts(
             swarm.state,
-            zone: try DomainName("z.test"),
+            ZoneSettings(
+                zone: try DomainName("z.test"),
+                listen: SocketEndpoint(listen),
+                rateLimit: 0
+            ),
             own: swarm.node.id ?? .none
         )
-        return SwarmZone(facts, alive: Set(alive.map { .v4(IPv4Address(10, 77, 0, $0)) }))
+        let notes = alive.map {
+            (IPAddress.v4(IPv4Address(10, 77, 0, $0)), GossipNote(ports: ports[Int($0) - 1]))
+        }
+        return SwarmZone(facts, notes: Dictionary(uniqueKeysWithValues: notes))
     }
 
     /// Nil for a name that does not exist.
@@ -136,7 +147,11 @@ struct ZoneTests {
     func clash() throws {
         var swarm = try swarm()
         try publish("dns", 53, in: &swarm)
-        let facts = ZoneFacts(swarm.state, zone: try DomainName("z.test"), own: try swarm.id("a"))
+        let facts = ZoneFacts(
+            swarm.state,
+            ZoneSettings(zone: try DomainName("z.test"), listen: nil, rateLimit: 0),
+            own: try swarm.id("a")
+        )
         #expect(
             try facts.clash(at: #require(SocketEndpoint("10.77.0.1:53")), on: swarm.id("a")) != nil
         )
@@ -190,5 +205,100 @@ struct ZoneTests {
                 == [true, true, false, true]
         )
         #expect(try admits("10.0.0.3", at: 2_000))
+    }
+
+    private func update(
+        _ name: String,
+        in swarm: inout ModelSwarm,
+        _ edit: (inout NodeSpec) -> Void
+    ) throws {
+        var node = try #require(swarm.state.node(try swarm.id(name)))
+        edit(&node.spec)
+        _ = try swarm.propose([.updateNode(node.id, node.meta.version, node.spec)])
+    }
+
+    @Test("nodes whose port does not work are left out while others remain, and keep their names")
+    func fitness() throws {
+        var swarm = try swarm()
+        try publish("web", 8080, in: &swarm)
+        try update("c", in: &swarm) { $0.availability = .drain }
+        let port: Set = [NodePort(.tcp, 8080)]
+        let (open, closed, taken): (PortNote, PortNote, PortNote) = (
+            .only(port, taken: []), .only([], taken: []), .only([], taken: port)
+        )
+        let cases: [([PortNote?], String)] = [
+            ([open, open, open], "12"), ([taken, open, open], "2"),
+            ([.booting, closed, open], "3"), ([open, nil, nil], "123"),
+            ([taken, closed, closed], "23"),
+            ([.allBut(port, taken: []), .allBut([], taken: []), open], "2"),
+        ]
+        for (ports, wanted) in cases {
+            let zone = try zone(swarm, ports: ports)
+            #expect(try ask("web", zone) == wanted.map { "10.77.0.\($0)" })
+            #expect(
+                try ask("_8080._tcp.web", zone)?.count == wanted.count
+                    && ask("a.node", zone) == ["10.77.0.1"]
+            )
+        }
+        let reasons = try zone(swarm, ports: [closed, closed, closed]).reasons(
+            for: DomainName("web.z.test")
+        )
+        #expect(
+            reasons.count { $0.detail.contains("no node is better: it reaches no healthy task") }
+                == 3
+        )
+    }
+
+    @Test("the label gives the public address, and a name server otherwise has that of listen")
+    func publicAddress() throws {
+        var swarm = try swarm()
+        try publish("web", 8080, in: &swarm)
+        try publish("admin", 81, labels: ["waggle.publish.81": "10.9.0.0/16"], in: &swarm)
+        try update("b", in: &swarm) { $0.annotations.labels["waggle.address"] = "203.0.113.2" }
+        let zone = try zone(swarm, alive: [1, 2], listen: "203.0.113.1:53")
+        #expect(
+            try ask("web", zone) == ["10.77.0.1", "203.0.113.2"]
+                && ask("admin", zone) == ["10.9.0.1", "10.9.0.2"]
+        )
+        #expect(
+            try ask("a.node", zone) == ["203.0.113.1"] && ask("b.node", zone) == ["203.0.113.2"]
+        )
+    }
+
+    @Test("a name with underscores also has hyphens, unless that is another service's")
+    func hyphens() throws {
+        var swarm = try swarm(["a", "b_b", "c"])
+        try publish("shop_web", 81, in: &swarm)
+        let targets = try #require(try ask("_81._tcp.shop-web", zone(swarm)))
+        #expect(targets.count == 3 && !targets.joined().contains("_"))
+        try publish("shop-web", 82, in: &swarm)
+        #expect(try ask("_81._tcp.shop-web", zone(swarm)) == nil)
+    }
+
+    @Test(
+        "a note fits into gossip with any ports, and any bytes are one",
+        arguments: Seeds.of(UInt64(1)...50, atLeast: 3)
+    )
+    func notes(seed: UInt64) {
+        var (dice, ports) = (SeededGenerator(seed: seed), ServedPorts())
+        func some(_ count: Int) -> Set<NodePort> {
+            Set(
+                (0..<count).map { _ in
+                    NodePort(
+                        dice.below(2) == 0 ? .tcp : .udp,
+                        UInt16(dice.below(seed % 2 == 0 ? 300 : 65_536))
+                    )
+                }
+            )
+        }
+        (ports.open, ports.closed, ports.taken) = (
+            some(Int(seed * seed * 20) % 700), some(Int(seed * 5)), some(Int(seed))
+        )
+        let managers = (1...20).compactMap { SocketEndpoint("10.100.100.\($0):2377") }
+        let note = GossipNote(closedManagers: managers, ports: PortNote(ports))
+        let bytes = note.bytes
+        #expect(bytes.count <= 210 && GossipNote(bytes[...]).ports == note.ports)
+        #expect(GossipNote(bytes[...]).closedManagers.prefix(2) == managers.prefix(2))
+        for end in bytes.indices { #expect(GossipNote(bytes[..<end]).ports == nil) }
     }
 }

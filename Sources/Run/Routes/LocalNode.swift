@@ -9,6 +9,8 @@ package import SwarmCore
 package protocol LocalNode: AnyObject, Sendable {
     var environment: RouteEnvironment { get }
     var running: RunningParts { get }
+    /// `running` now, and whenever it may have changed.
+    func changes() -> any AsyncSequence<RunningParts, Never>
     var containers: LocalContainers { get }
     /// The node's membership and machine.
     func node() async -> DockerNode
@@ -19,7 +21,7 @@ package protocol LocalNode: AnyObject, Sendable {
 }
 
 /// The manager that runs on this node.
-package protocol LocalManager: Sendable {
+package protocol LocalManager: AnyObject, Sendable {
     var node: NodeID { get }
     /// For calls to other nodes.
     var port: ManagerPort { get }
@@ -30,6 +32,8 @@ package protocol LocalManager: Sendable {
     var faultWithoutLeader: DockerFault { get }
     /// The state now and after each change, until the manager stops.
     func states() -> any AsyncSequence<ClusterState, Never>
+    /// The same, also when a leader comes or goes; nil until the manager has replayed its log.
+    func standings() -> any AsyncSequence<(state: ClusterState, hasLeader: Bool)?, Never>
     /// The state with everything that was committed before; nil without a leader.
     func current(isWriting: Bool) async -> ClusterState?
     /// Applies commands as one entry; a nearly full disk takes only removals.

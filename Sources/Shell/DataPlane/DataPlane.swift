@@ -44,6 +44,14 @@ package final class DataPlane: Sendable {
     private let state: Mutex<State>
     private let publish: @Sendable (PublishedPorts?, _ isRepair: Bool) -> Void
 
+    private let served = AsyncStream.makeStream(
+        of: ServedPorts.self,
+        bufferingPolicy: .bufferingNewest(1)
+    )
+
+    /// What clients find at the published ports, after each change; for one reader.
+    package var servedPorts: AsyncStream<ServedPorts> { served.stream }
+
     /// `publish` gets the node's ports after each change; it may block.
     package init(
         _ settings: DataPlaneSettings = DataPlaneSettings(),
@@ -389,6 +397,9 @@ package final class DataPlane: Sendable {
         case .loaded(.ports(let ports))??: publish(ports, job.repair != nil)
         case .some(nil): publish(nil, false)
         default: break
+        }
+        if let ports = ServedPorts(job.tables, problems: problems) {
+            served.continuation.yield(ports)
         }
         // Callers find the work done once they go on.
         let goesOn = state.withLock { state in

@@ -222,6 +222,8 @@ extension RaftLoop {
     private var standing: RaftStanding {
         var standing = RaftStanding(leaderTerm: leaderTerm, leader: raft.leader)
         standing.isAlone = raft.membership.isSingleton && raft.membership.isVoter(raft.id)
+        standing.hasReplayed =
+            reportedStanding.hasReplayed || raft.log.applied >= raft.log.committed
         return standing
     }
 

@@ -9,6 +9,8 @@ package struct RaftStanding: Hashable, Sendable {
     package var leader: RaftID?
     /// Whether this node is the only voter.
     package var isAlone = false
+    /// Whether it has applied what its log showed as committed at its start.
+    package var hasReplayed = false
 
     package init(leaderTerm: Term? = nil, leader: RaftID? = nil) {
         self.leaderTerm = leaderTerm

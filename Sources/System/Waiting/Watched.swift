@@ -1,3 +1,5 @@
+import LinuxSystem
+package import Base
 import Synchronization
 
 /// The newest value of something, for readers on any thread.
@@ -55,6 +57,13 @@ package final class Watched<Value: Sendable>: Sendable {
             for await value in values() { if let found = find(value) { return found } }
             return nil
         }
+    }
+
+    /// Returns once a value fits, or at an engine's next wake.
+    package func wait(until due: Moment, for fits: @escaping @Sendable (Value) -> Bool) async {
+        // A cancelled sleep keeps its memory until its end.
+        let milliseconds = min(due.milliseconds(since: min(due, Clock.now())) + 1, 600_000)
+        _ = await first(within: .milliseconds(milliseconds)) { fits($0) ? true : nil }
     }
 
     /// Ends the streams of all readers.

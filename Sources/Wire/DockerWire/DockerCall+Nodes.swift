@@ -1,3 +1,5 @@
+import Base
+import Node
 import JSONWire
 import SwarmCore
 
@@ -20,7 +22,7 @@ extension DockerCall {
             try node.checkWriter()
             let version = try version(of: "node")
             let old = try findNode(name)
-            let spec = try NodeSpec(request.object(), over: old.spec)
+            let spec = try NodeSpec(request.object(), over: old.spec).checked(after: old.spec)
             if spec.desiredRole == .worker, old.spec.desiredRole == .manager {
                 try checkQuorum(without: old.id)
             }
@@ -78,5 +80,18 @@ extension DockerCall {
             return true
         }
         return .reply(.json(.array(nodes.map { json($0) })))
+    }
+}
+
+extension NodeSpec {
+    /// Refuses a new address label that is no address.
+    fileprivate func checked(after old: NodeSpec) throws(DockerFault) -> NodeSpec {
+        let label = Self.addressLabel
+        guard publicAddresses == nil, annotations.labels[label] != old.annotations.labels[label]
+        else { return self }
+        throw DockerFault(
+            400,
+            "invalid label \(label): use the node's public IP address, such as 203.0.113.7"
+        )
     }
 }

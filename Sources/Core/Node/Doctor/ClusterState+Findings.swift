@@ -12,6 +12,18 @@ extension ClusterState {
                 Finding(node.hostname, .version, problem, fix: "install the current package")
             )
         }
+        for node in allNodes where node.spec.publicAddresses == nil {
+            let label = NodeSpec.addressLabel
+            let fix = "docker node update --label-add \(label)=ADDRESS \(node.id)"
+            all.append(
+                Finding(
+                    node.hostname,
+                    .addresses,
+                    "its label \(label) is no IP address, and is ignored",
+                    fix: fix
+                )
+            )
+        }
         var waiting: [String: Set<String>] = [:]
         for task in allTasks where task.isLive && task.reason?.code == .noFreeAddress {
             let service = task.template.value.serviceAnnotations.name

@@ -56,28 +56,3 @@ package struct ExaminedNode: Sendable {
         examination = first
     }
 }
-
-/// What a node tells others by gossip, which works while it cannot reach port 2377.
-package struct GossipNote: Hashable, Sendable {
-    /// Gossip has room for some hundred bytes about a member.
-    private static let bytesMax = 200
-
-    /// The managers whose port fails its probes while their gossip port answers.
-    package var closedManagers: [SocketEndpoint]
-
-    package init(closedManagers: [SocketEndpoint] = []) { self.closedManagers = closedManagers }
-
-    /// Reads a length and the addresses, separated by spaces; ignores what follows.
-    package init(_ bytes: ArraySlice<UInt8>) {
-        let text = String(decoding: bytes.dropFirst().prefix(Int(bytes.first ?? 0)), as: UTF8.self)
-        closedManagers = text.split(separator: " ").compactMap { SocketEndpoint($0) }
-    }
-
-    /// Empty for an empty note.
-    package var bytes: [UInt8] {
-        var text: [UInt8] = []
-        for word in closedManagers.map({ "\($0) ".utf8 })
-        where text.count + word.count <= Self.bytesMax { text += word }
-        return text.isEmpty ? [] : [UInt8(text.count)] + text
-    }
-}

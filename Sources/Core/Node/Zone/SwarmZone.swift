@@ -1,64 +1,118 @@
 package import Base
 package import Names
+import Overlay
 import SwarmCore
 
 /// The records of the zone for clients outside: which live nodes answer at which published ports.
 package struct SwarmZone: Sendable {
     private static let ttl: UInt32 = 5
 
-    private let facts: ZoneFacts
-    private let live: [ZoneFacts.Host]
-    /// The name that only one node has: its hostname, or else its id.
-    private var ownNames: [NodeID: DomainName] = [:]
-    private var data: [DomainName: Set<RecordData>] = [:]
+    /// What a client finds at a node's port, the best first; the zone lists the best that there is.
+    enum Fitness: Comparable {
+        case works, drained, stopping, starting, booting, noTask, taken
+    }
 
-    /// `alive`: the addresses of the members that gossip neither takes for dead nor avoids.
-    package init(_ facts: ZoneFacts, alive: Set<IPAddress>) {
-        self.facts = facts
-        live = facts.hosts.filter { alive.contains($0.address) }
+    let facts: ZoneFacts
+    private let notes: [IPAddress: GossipNote]
+    let live: [ZoneFacts.Host]
+    /// The host name that only one node has: its hostname, or else its id.
+    private var ownNames: [NodeID: DomainName] = [:]
+    private(set) var data: [DomainName: Set<RecordData>] = [:]
+
+    /// `notes`: those of the live nodes, by their advertised addresses.
+    package init(_ facts: ZoneFacts, notes: [IPAddress: GossipNote]) {
+        (self.facts, self.notes) = (facts, notes)
+        live = facts.hosts.filter { notes[$0.address] != nil }
         let equals = Dictionary(grouping: facts.hosts) { $0.hostname.lowercased() }
         for host in live {
             let names = [host.hostname, "\(host.id)"].map { name("\($0).node") }
-            let isUnique = equals[host.hostname.lowercased()]?.count == 1
-            ownNames[host.id] = (isUnique ? names[0] : nil) ?? names[1]
-            for case let name? in names { data[name, default: []].insert(RecordData(host.address)) }
+            let isOwn =
+                equals[host.hostname.lowercased()]?.count == 1 && NameRule.isHostName(host.hostname)
+            ownNames[host.id] = (isOwn ? names[0] : nil) ?? names[1]
+            for case let name? in names {
+                data[name, default: []].formUnion(host.named.map { RecordData($0) })
+            }
         }
-        for offer in facts.offers { add(offer) }
+        for offer in facts.offers {
+            for case let service? in [offer.service, offer.hostName] { add(offer, as: service) }
+        }
     }
 
-    private func name(_ text: String) -> DomainName? {
+    func name(_ text: String) -> DomainName? {
         NameRule.isName(text) ? try? DomainName(DomainName(text), under: facts.zone) : nil
     }
 
-    /// A node's addresses at which a port answers, one of each family.
-    private func addresses(of host: ZoneFacts.Host, for port: ZoneFacts.Port) -> [IPAddress] {
-        guard port.nodes?.contains(host.id) ?? host.isInMesh else { return [] }
-        let open = host.published.filter { address in
+    /// A node's addresses at which a port is published, one of each family.
+    func addresses(of host: ZoneFacts.Host, for port: ZoneFacts.Port) -> [IPAddress] {
+        func isOpen(_ address: IPAddress) -> Bool {
             port.blocks?.contains { $0.contains(address) } ?? true
         }
+        guard port.nodes?.contains(host.id) ?? host.isInMesh, host.published.contains(where: isOpen)
+        else { return [] }
+        let open = (host.publicAddresses + host.published).filter(isOpen)
         return [open.first { !$0.isV6 }, open.first { $0.isV6 }].compactMap { $0 }
     }
 
-    private mutating func add(_ offer: ZoneFacts.Offer) {
-        guard let service = name(offer.service) else { return }
-        data[service, default: []].formUnion([])
+    func fitness(of host: ZoneFacts.Host, for port: ZoneFacts.Port) -> Fitness {
+        let own = NodePort(port.transport, port.number)
+        let isStopping =
+            port.stopping.contains(host.id)
+            && port.stopping.count { $0 == host.id } == port.nodes?.count { $0 == host.id }
+        switch notes[host.address]?.ports {
+        case nil: return isStopping ? .stopping : .works
+        case .starting: return .starting
+        case .booting: return .booting
+        case .only(_, let taken) where taken.contains(own),
+            .allBut(_, let taken) where taken.contains(own):
+            return .taken
+        case .only(let open, _) where !open.contains(own) && !port.isForeign: return .noTask
+        case .allBut(let closed, _) where closed.contains(own): return .noTask
+        case .only, .allBut: return host.isDrained ? .drained : isStopping ? .stopping : .works
+        }
+    }
+
+    /// The nodes that the zone gives for these ports: for each, the fittest at which it is published.
+    ///
+    /// A client of a service's name may use any of its ports, so a node that one of them leaves out
+    /// is left out for all, while others remain.
+    func listed(for ports: [ZoneFacts.Port]) -> [(host: ZoneFacts.Host, port: ZoneFacts.Port)] {
+        var all: [(host: ZoneFacts.Host, port: ZoneFacts.Port)] = []
+        var unfit: Set<NodeID> = []
+        // Unordered: only a plan's ports are; these are an array.
+        for port in ports where port.number != 0 {
+            let hosts = live.filter { !addresses(of: $0, for: port).isEmpty }.map {
+                ($0, fitness(of: $0, for: port))
+            }
+            let best = hosts.map(\.1).min()
+            for (host, fitness) in hosts {
+                if fitness == best { all.append((host, port)) } else { unfit.insert(host.id) }
+            }
+        }
+        let whole = all.filter { !unfit.contains($0.host.id) }
+        return whole.isEmpty ? all : whole
+    }
+
+    private mutating func add(_ offer: ZoneFacts.Offer, as text: String) {
+        guard let service = name(text) else { return }
+        let all = listed(for: offer.ports).flatMap { addresses(of: $0.host, for: $0.port) }
+        data[service, default: []].formUnion(all.map { RecordData($0) })
         // Unordered: only a plan's ports are; these are an array.
         for port in offer.ports where port.number != 0 {
-            let owners = (["\(port.number)"] + port.names).compactMap {
-                name("_\($0)._\(port.transport).\(offer.service)")
-            }
-            for owner in owners { data[owner, default: []].formUnion([]) }
+            let chosen = Set(listed(for: [port]).map(\.host.id))
+            var records: [RecordData] = []
             for host in live {
+                // A target that clients have stored also resolves while its node is left out.
                 let addresses = addresses(of: host, for: port)
-                guard !addresses.isEmpty, let target = target(host, at: addresses) else { continue }
-                data[service]?.formUnion(addresses.map { RecordData($0) })
-                let record = RecordData.srv(
-                    priority: 10,
-                    weight: 100,
-                    port: port.number,
-                    target: target
-                )
-                for owner in owners { data[owner]?.insert(record) }
+                guard !addresses.isEmpty, let target = target(host, at: addresses),
+                    chosen.contains(host.id)
+                else { continue }
+                records.append(.srv(priority: 10, weight: 100, port: port.number, target: target))
+            }
+            for label in ["\(port.number)"] + port.names {
+                guard let owner = name("_\(label)._\(port.transport.rawValue).\(text)") else {
+                    continue
+                }
+                data[owner, default: []].formUnion(records)
             }
         }
     }
@@ -66,10 +120,15 @@ package struct SwarmZone: Sendable {
     /// A name with exactly these addresses, such as `10-9-0-1.HOSTNAME.node.ZONE`.
     private mutating func target(_ host: ZoneFacts.Host, at addresses: [IPAddress]) -> DomainName? {
         guard let own = ownNames[host.id] else { return nil }
-        if addresses == [host.address] { return own }
+        if Set(addresses) == Set(host.named) { return own }
         let words = addresses.map { address in String("\(address)".map { $0.isHexDigit ? $0 : "-" })
         }
-        guard let name = try? DomainName(DomainName(words.joined(separator: "-")), under: own)
+        let label = words.joined(separator: "-")
+        guard
+            let name = try? DomainName(
+                DomainName(label.last == "-" ? label + "0" : label),
+                under: own
+            )
         else {
             return nil
         }
@@ -84,7 +143,8 @@ package struct SwarmZone: Sendable {
                 set(type, records.filter { $0.type == type })
             }
         }
-        let servers = live.filter(\.servesZone).compactMap { ownNames[$0.id] }
+        let servers = live.filter { $0.servesZone && notes[$0.address]?.isZoneClosed != true }
+            .compactMap { ownNames[$0.id] }
         // Serial, refresh, retry and expiry are for transfers, which are refused.
         let numbers = [1, 60, 30, 3600, Self.ttl].flatMap { (number: UInt32) in
             (0..<4).reversed().map { UInt8(truncatingIfNeeded: number >> (8 * $0)) }
@@ -106,61 +166,6 @@ package struct SwarmZone: Sendable {
                 .map { GlueRecord(owner: target, data: $0) }
         }
         return sorted.isEmpty ? nil : RecordSet(type: type, ttl: Self.ttl, data: sorted, glue: glue)
-    }
-
-    // MARK: Explanations
-
-    /// Whether the name is in the zone.
-    package func contains(_ name: DomainName) -> Bool { name.isAtOrBelow(facts.zone) }
-
-    /// Why each node is among the answers for a name, or is not.
-    package func reasons(for asked: DomainName) -> [(what: String, detail: String)] {
-        let labels = (asked.relative(to: facts.zone).map { "\($0)" } ?? "").split(separator: ".")
-            .map { String($0) }
-        let isPort = labels.count == 3 && labels[0].hasPrefix("_") && labels[1].hasPrefix("_")
-        guard labels.count == 1 || isPort,
-            let offer = facts.offers.first(where: { $0.service.lowercased() == labels.last })
-        else {
-            if data[asked] != nil || asked == facts.zone { return [] }
-            if let host = facts.hosts.first(where: { name("\($0.hostname).node") == asked }) {
-                return [(host.hostname, Self.dead)]
-            }
-            let similar = Spelling.nearest(
-                to: labels.last ?? "",
-                among: facts.offers.map(\.service)
-            )
-            let text =
-                "it has only nodes, and services with a port that is published beyond loopback"
-            return [("zone", text + (similar.map { "; a similar name exists: \($0)" } ?? ""))]
-        }
-        // Unordered: only a plan's ports are; these are an array.
-        let ports = offer.ports.filter { port in
-            !isPort
-                || labels[1] == "_\(port.transport)"
-                    && (["\(port.number)"] + port.names).contains { labels[0] == "_\($0)" }
-        }
-        // Unordered: the same.
-        let all = offer.ports.prefix(20).map {
-            "_\($0.names.first ?? "\($0.number)")._\($0.transport)"
-        }
-        return [("ports", all.joined(separator: ", "))]
-            + (ports.isEmpty ? [] : facts.hosts.prefix(50).map { ($0.hostname, reason($0, ports)) })
-    }
-
-    private static let dead = "left out: gossip does not reach it"
-
-    private func reason(_ host: ZoneFacts.Host, _ wanted: [ZoneFacts.Port]) -> String {
-        guard ownNames[host.id] != nil else { return Self.dead }
-        if let address = wanted.lazy.flatMap({ addresses(of: host, for: $0) }).first {
-            return "answers at \(address)"
-        }
-        if !wanted.contains(where: { $0.nodes?.contains(host.id) ?? host.isInMesh }) {
-            return wanted.contains { $0.nodes == nil }
-                ? "left out: it is not in the routing mesh" : "left out: it has no healthy task"
-        }
-        return host.published.isEmpty
-            ? "left out: it has no address within its overlay.publish"
-            : "left out: it has no address within the label waggle.publish"
     }
 }
 

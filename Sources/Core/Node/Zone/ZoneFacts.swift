@@ -1,4 +1,5 @@
 package import Base
+import Overlay
 package import SwarmCore
 
 /// `dns.external`.
@@ -26,22 +27,34 @@ package struct ZoneFacts: Hashable, Sendable {
         let address: IPAddress
         /// Where published ports answer; the advertised address comes first.
         let published: [IPAddress]
+        /// From the label `waggle.address`.
+        let publicAddresses: [IPAddress]
+        /// The addresses of its name.
+        let named: [IPAddress]
         let isInMesh: Bool
+        let isDrained: Bool
+        let isManager: Bool
         let servesZone: Bool
     }
 
     struct Port: Hashable, Sendable {
         let number: UInt16
-        let transport: PortConfig.Transport
+        let transport: NodePort.Transport
         let names: [String]
         /// The addresses of `waggle.publish`; nil for all.
         let blocks: [CIDR]?
         /// Those with a healthy task; nil for a port of the mesh.
         var nodes: [NodeID]?
+        /// Those of them whose tasks are about to stop, once for each task.
+        var stopping: [NodeID] = []
+        /// Whether a task or its engine opens the port, so that the node does not announce it.
+        var isForeign = false
     }
 
     struct Offer: Hashable, Sendable {
         let service: String
+        /// The same with hyphens for underscores; nil if that name is another service's.
+        let hostName: String?
         let ports: [Port]
     }
 
@@ -50,7 +63,8 @@ package struct ZoneFacts: Hashable, Sendable {
     let offers: [Offer]
 
     /// `own`: the manager that serves the zone.
-    package init(_ state: ClusterState, zone: DomainName, own: NodeID) {
+    package init(_ state: ClusterState, _ settings: ZoneSettings, own: NodeID) {
+        let zone = settings.zone
         self.zone = zone
         // A node that has left stays in the state, and another one may have its address by now.
         func rank(_ node: SwarmCore.Node) -> (Int, Timestamp) {
@@ -63,20 +77,38 @@ package struct ZoneFacts: Hashable, Sendable {
             else { return nil }
             // An older node does not tell its addresses.
             let all = node.level < .images ? [address] : node.description?.publishedAddresses ?? []
+            let servesZone =
+                node.id == own || node.manager != nil && node.description?.zone?.name == "\(zone)"
+            let listen = node.id == own ? settings.listen?.address : node.description?.zoneAddress
             return Host(
                 id: node.id,
                 hostname: node.hostname,
                 address: address,
                 published: all.filter { $0 == address }
                     + all.filter { $0 != address && !$0.isLoopback },
+                publicAddresses: node.spec.publicAddresses ?? [],
+                named: node.listedAddresses(listeningAt: servesZone ? listen : nil),
                 isInMesh: state.isInMesh(node),
-                servesZone: node.id == own
-                    || node.manager != nil && node.description?.zone?.name == "\(zone)"
+                isDrained: node.spec.availability == .drain,
+                isManager: node.manager != nil,
+                servesZone: servesZone
             )
         }.sorted { $0.id < $1.id }
-        offers = state.allServices.filter { !$0.isPendingDelete }.compactMap { service in
-            let ports = Self.ports(of: service, in: state)
-            return ports.isEmpty ? nil : Offer(service: service.name, ports: ports)
+        let published = state.allServices.filter { !$0.isPendingDelete }
+            .map { (service: $0, ports: Self.ports(of: $0, in: state)) }.filter {
+                !$0.ports.isEmpty
+            }
+        // An exact name wins, then the older service.
+        var taken = Set(published.map { $0.service.name.lowercased() })
+        offers = published.sorted { $0.service.meta.createdAt < $1.service.meta.createdAt }.map {
+            service,
+            ports in
+            let name = String(service.name.lowercased().map { $0 == "_" ? "-" : $0 })
+            return Offer(
+                service: service.name,
+                hostName: taken.insert(name).inserted ? name : nil,
+                ports: ports
+            )
         }
     }
 
@@ -93,7 +125,7 @@ package struct ZoneFacts: Hashable, Sendable {
             }
             return Port(
                 number: UInt16(clamping: config.published),
-                transport: config.transport,
+                transport: config.onNode.transport,
                 names: Set(names.map(\.name)).sorted(),
                 // Unordered: not these; it is an array.
                 blocks: limits.first { $0.port == config.published }?.blocks,
@@ -103,7 +135,7 @@ package struct ZoneFacts: Hashable, Sendable {
         var all = published.map { port($0, nodes: $0.mode == .host ? [] : nil) }
         if published.contains(where: { $0.mode == .host }) {
             for task in state.tasks(of: service.id)
-            where task.observed == .running && task.desired < .shutdown {
+            where task.observed == .running {
                 guard let node = task.node else { continue }
                 // The status has the numbers that the node has chosen.
                 // Unordered: only a plan's ports are; these are arrays.
@@ -111,11 +143,20 @@ package struct ZoneFacts: Hashable, Sendable {
                     task.status.ports.isEmpty
                     ? task.template.value.endpoint.ports : task.status.ports
                 for config in own where config.mode == .host && config.published != 0 {
-                    let new = port(config, nodes: [node])
-                    let place = all.firstIndex {
-                        $0.nodes != nil && ($0.number, $0.transport) == (new.number, new.transport)
+                    let new = port(config, nodes: [])
+                    let place =
+                        all.firstIndex {
+                            $0.nodes != nil
+                                && ($0.number, $0.transport) == (new.number, new.transport)
+                        } ?? all.count
+                    if place == all.count { all.append(new) }
+                    all[place].nodes?.append(node)
+                    if task.desired >= .shutdown { all[place].stopping.append(node) }
+                    if task.attachments.contains(where: {
+                        state.network($0.network)?.spec.isOverlay == false
+                    }) {
+                        all[place].isForeign = true
                     }
-                    if let place { all[place].nodes?.append(node) } else { all.append(new) }
                 }
             }
         }

@@ -22,6 +22,12 @@ extension NodeDescription {
         }
         set { self[.zone] = newValue.map { "\($0.name) \($0.port)" } }
     }
+
+    /// The address of `dns.external.listen`.
+    package var zoneAddress: IPAddress? {
+        get { self[.zoneAddress].flatMap { IPAddress($0) } }
+        set { self[.zoneAddress] = newValue.map { "\($0)" } }
+    }
 }
 
 extension ClusterState {

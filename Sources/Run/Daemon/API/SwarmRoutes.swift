@@ -88,7 +88,8 @@ struct SwarmRoutes: Sendable {
             let reply = try await search.query(
                 request.body,
                 isStream: isStream,
-                from: parameter("from")
+                from: parameter("from"),
+                server: parameter("server") == "" ? nil : parameter("server")
             )
             return APIResponse(status: 200, contentType: "application/dns-message", body: reply)
         case ("zone", "GET"):

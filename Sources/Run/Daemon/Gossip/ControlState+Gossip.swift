@@ -55,7 +55,10 @@ extension ControlState {
         guard let service = gossip.service else { return }
         let members = service.follow()
         let hasMembers = !members.news.isEmpty || members.isLost
-        if hasMembers { tell(.members(members.news, isLost: members.isLost)) }
+        if hasMembers {
+            tell(.members(members.news, isLost: members.isLost))
+            gossip.readers.members()
+        }
         let tables = service.node.takeTableNews()
         tell(.news(tables.news, isLost: tables.isLost))
         let problems = service.problems

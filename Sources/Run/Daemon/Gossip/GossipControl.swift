@@ -19,6 +19,9 @@ actor GossipControl {
 
     nonisolated let loop: ControlLoop
     nonisolated let board = Watched<Peers>([:])
+    /// Changes whenever the members or their notes may have.
+    nonisolated let memberNews = Watched(())
+    nonisolated private let note = Mutex(GossipNote(ports: .starting))
     private let logger: Logger
     nonisolated private let running = Mutex<GossipService?>(nil)
     /// The swarm whose gossip runs.
@@ -34,6 +37,20 @@ actor GossipControl {
 
     /// The gossip that runs now; nil without any.
     nonisolated var service: GossipService? { running.withLock { $0 } }
+
+    /// Changes what this node tells the members of its swarm, also in later runs of its gossip.
+    nonisolated func announce(_ change: (inout GossipNote) -> Void) {
+        note.withLock { note in
+            let old = note
+            change(&note)
+            if note != old { show(note) }
+        }
+    }
+
+    nonisolated private func show(_ note: GossipNote) {
+        service?.announce(note)
+        memberNews.publish(())
+    }
 
     /// Starts the configured gossip, if there is one.
     func begin() async throws {
@@ -60,6 +77,7 @@ actor GossipControl {
         try? await inTurn { control in
             try await control.stop()
             control.swarm = nil
+            control.announce { $0.ports = .starting }
             try await control.loop.perform { state in
                 state.gossip.readers.backends = { _ in }
                 state.forgetSwarm()
@@ -130,7 +148,8 @@ actor GossipControl {
         }
         let configuration = try await loop.perform { state in state.configuration }
         let wasConfigured = service?.isOfSwarm == false
-        let plan = try GossipPlan(configuration, new, isReturning: !isOutside)
+        var plan = try GossipPlan(configuration, new, isReturning: !isOutside)
+        plan.settings.meta += note.withLock { $0.bytes }
         // A node that has lost its address cannot say that it leaves; its next run replaces this one.
         try await stop(isLeaving: swarm == nil)
         try await use(new)
@@ -194,7 +213,9 @@ actor GossipControl {
         ) { [loop] in (try? loop.later { state in state.followGossip() }) != nil }
         for warning in plan.warnings { logger.warning("\(warning)") }
         running.withLock { $0 = service }
-        try await loop.perform { [board, weak self] state in
+        note.withLock { show($0) }
+        try await loop.perform { [board, memberNews, weak self] state in
+            state.gossip.readers.members = { memberNews.publish(()) }
             state.gossip.readers.peers = board.publish
             state.gossip.readers.replaceIdentity = { [weak self] in
                 Task { await self?.replaceIdentity(of: service) }
@@ -206,6 +227,7 @@ actor GossipControl {
     /// Leaves the cluster and forgets the names of its other nodes.
     private func stop(isLeaving: Bool = true) async throws {
         let service = running.withLock { $0.take() }
+        memberNews.publish(())
         await service?.end(isLeaving: isLeaving)
         try await loop.perform { state in state.endGossip() }
     }

@@ -17,11 +17,22 @@ extension GossipService {
         }
     }
 
-    /// The members that are alive or only suspected by a few; nil if gossip does not answer.
-    func liveAddresses() async -> Set<IPAddress>? {
-        let members = try? await GossipNode.answer { self.node.members($0) }
-        let live = members?.filter { [.alive, .suspect].contains($0.state) && !$0.isDegraded }
-        return live.map { Set($0.compactMap(\.address?.address)) }
+    /// The swarm's members for the zone; nil if its gossip does not run.
+    func zoneMembers() async -> ([ZoneMember], isIsolated: Bool)? {
+        guard isOfSwarm, let members = try? await GossipNode.answer({ self.node.members($0) })
+        else { return nil }
+        let (stops, isIsolated) = silences
+        let all = members.compactMap { member -> ZoneMember? in
+            guard let address = member.address?.address, let fixed = NodeMeta(member.meta.span)
+            else { return nil }
+            let note = GossipNote(member.meta.dropFirst(fixed.bytes.count))
+            var run = ZoneMember(address: address, boot: fixed.boot, note: note)
+            run.isGone = ![.alive, .suspect].contains(member.state) || member.isDegraded
+            run.suspectedAt = member.state == .suspect ? member.since : nil
+            run.stoppedAt = stops[member.name]
+            return run
+        }
+        return (all, isIsolated)
     }
 
     /// The notes of the members that are alive; nil outside of a swarm.

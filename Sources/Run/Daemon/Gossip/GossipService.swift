@@ -65,6 +65,8 @@ final class GossipService: Sendable {
         var metas: [NodeName: NodeMeta] = [:]
         /// Display names of members, until the cluster removes them.
         var names: [NodeName: String] = [:]
+        var stops: [NodeName: Moment] = [:]
+        var isIsolated = false
     }
 
     /// Starts gossip and joins the configured seeds.
@@ -167,6 +169,9 @@ final class GossipService: Sendable {
 
     /// The address announced to other nodes; it may change until the first member is found.
     var endpoint: SocketEndpoint { state.withLock { $0.health.endpoint } }
+
+    /// When members have announced a restart, and whether this node hears none.
+    var silences: ([NodeName: Moment], Bool) { state.withLock { ($0.stops, $0.isIsolated) } }
 
     /// A member's display name.
     func name(of node: NodeName) -> String {
@@ -283,7 +288,10 @@ final class GossipService: Sendable {
             state.withLock { state in
                 state.metas[node] = nil
                 state.names[node] = nil
+                state.stops[node] = nil
             }
+        case .restarting(let node): state.withLock { $0.stops[node] = event.moment }
+        case .isolated, .reconnected: state.withLock { $0.isIsolated = event.event == .isolated }
         default: break
         }
     }

@@ -17,6 +17,7 @@ struct GossipState: ~Copyable {
     struct Readers {
         var peers: (Peers) -> Void = { _ in }
         var backends: (Backends) -> Void = { _ in }
+        var members: () -> Void = {}
         var replaceIdentity: () -> Void = {}
         /// The commands that wait for an audit.
         var audits: [(Int?) -> Void] = []

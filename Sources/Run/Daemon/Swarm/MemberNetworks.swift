@@ -54,6 +54,7 @@ final class MemberNetworks: NodeNetworks {
         description.networkProblem = missingFeature.map { ($0.isOnlyMesh, $0.reason) }
         description.publishedAddresses = published.withLock { $0 }
         description.zone = around.external.value.map { ("\($0.zone)", $0.listen?.port ?? 53) }
+        description.zoneAddress = around.external.value?.listen?.address
         description.devices = around.devices.offered
         description.brokenPaths = Set(paths.broken.keys.map(\.node)).sorted().map { "\($0)" }
     }
@@ -89,8 +90,13 @@ final class MemberNetworks: NodeNetworks {
             for await state in tasks.readiness.values() where state.isReady { break }
             group.addTask { await self.paths.run() }
             group.addTask { [node, around] in
-                await ManagerProbes.run(node.orders, node.calls) {
-                    around.gossip.service?.announce($0)
+                await ManagerProbes.run(node.orders, node.calls) { closed in
+                    around.gossip.announce { $0.closedManagers = closed }
+                }
+            }
+            group.addTask { [around, plane] in
+                for await ports in plane.servedPorts {
+                    around.gossip.announce { $0.ports = PortNote(ports) }
                 }
             }
             group.addTask { for await _ in self.around.overlay.values() { post(.reloaded) } }
@@ -252,6 +258,7 @@ final class MemberNetworks: NodeNetworks {
         async let trial: Void = tryFeatures()
         do {
             let hasRebooted = try await !plane.hasGateway()
+            if hasRebooted { around.gossip.announce { $0.ports = .booting } }
             try await makeGateway(besides: orders.swarm?.addressPools ?? [], isNew: hasRebooted)
             tasks.readiness.change { $0.isAdopting = true }
             try await adopt(node.orders.value, hasRebooted: hasRebooted)

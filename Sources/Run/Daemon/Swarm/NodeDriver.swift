@@ -100,7 +100,7 @@ package final class NodeDriver: Sendable {
     /// What the node does for the calls of managers.
     let calls = CallHandlers()
     private let inbox: Inbox<Post>
-    private let published = Watched(Status())
+    let published = Watched(Status())
 
     /// Starts the thread, which ends with the command `stop`.
     package init(_ settings: Settings, host: any NodeHost, logger: Logger) throws {

@@ -14,22 +14,22 @@ extension SwarmHost: NameHost {
         }
     }
 
-    func liveMembers() async -> Set<IPAddress> {
-        await around.gossip.service?.liveAddresses() ?? []
+    func members() -> any AsyncSequence<([ZoneMember], isIsolated: Bool), Never> {
+        around.gossip.memberNews.values().map { [around] in
+            await around.gossip.service?.zoneMembers() ?? ([], false)
+        }
     }
 
-    func serve(
-        _ zone: (names: [DomainName: [RecordSet]], ZoneSettings, SocketEndpoint)?
-    ) async throws {
+    func announce(isZoneClosed: Bool) { around.gossip.announce { $0.isZoneClosed = isZoneClosed } }
+
+    func serve(_ zone: ZoneAnswers?) async throws {
         let seed = try await around.loop.perform { $0.registry.seed }
         // Not on the control thread, which tasks wait for.
         let built = await onThread {
-            zone.map {
-                (AuthoritativeZone(apex: $1.zone, names: $0, seed: seed, compiler: .images), $2)
-            }
+            zone.map { ($0.zone(seed: seed, compiler: .images), $0.address) }
         }
         try await around.loop.perform { state in
-            Result { try state.server.serve(built, rateLimit: zone?.1.rateLimit ?? 0) }
+            Result { try state.server.serve(built, rateLimit: zone?.settings.rateLimit ?? 0) }
         }.get()
     }
 
@@ -47,14 +47,11 @@ extension SwarmHost: NameHost {
             let view = state.publication.view(of: sandbox, state.registry, state.keeper)
             var key = NameKey(seed: state.registry.seed)
             key.load(name)
-            var upstreams: [Upstream] = []
-            if case .forward(let group) = view.verdict(key, type: type, in: state.registry.tables) {
-                upstreams = group.upstreams
-            }
+            let group = view.verdict(key, type: type, in: state.registry.tables).upstreams
             return LocalExplanation(
                 report: Explanation.report(of: name, type, in: view, state),
                 endpoints: sandbox.networks.flatMap { state.registry.allEndpoints(in: $0) },
-                upstreams: upstreams
+                upstreams: group?.upstreams ?? []
             )
         }
     }

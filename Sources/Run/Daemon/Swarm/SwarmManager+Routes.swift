@@ -9,6 +9,10 @@ import Waiting
 extension SwarmManager: LocalManager {
     func states() -> any AsyncSequence<ClusterState, Never> { board.values().map { $0.state } }
 
+    func standings() -> any AsyncSequence<(state: ClusterState, hasLeader: Bool)?, Never> {
+        board.values().map { $0.hasReplayed ? ($0.state, $0.leader != nil) : nil }
+    }
+
     func propose(_ commands: [Command], isRemoval: Bool) async throws(DockerFault) -> [Outcome] {
         // The rest of the log is kept for removals, and for the ends of their tasks.
         if isLeading, !isRemoval, let refusal = refusal(from: .scarce) { throw refusal }

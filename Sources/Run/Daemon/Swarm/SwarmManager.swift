@@ -24,6 +24,7 @@ final class SwarmManager: Sendable {
         var isLeading = false
         /// The manager that leads, as far as this one knows.
         var leader: RaftID?
+        var hasReplayed = false
     }
 
     /// What a manager tells the node; called on its threads.
@@ -109,7 +110,12 @@ final class SwarmManager: Sendable {
                 events.note(store)
                 node.applied(store, isLeading)
                 board.publish(
-                    View(state: store.state, isLeading: isLeading, leader: standing.leader)
+                    View(
+                        state: store.state,
+                        isLeading: isLeading,
+                        leader: standing.leader,
+                        hasReplayed: standing.hasReplayed
+                    )
                 )
                 guard isLookedAt.value else { return }
                 isLookedAt.publish(false)

@@ -50,6 +50,10 @@ final class SwarmService<Machine: ServingHost>: LocalNode {
         return parts
     }
 
+    func changes() -> any AsyncSequence<RunningParts, Never> {
+        driver.published.values().map { _ in self.running }
+    }
+
     // MARK: Start and end of the daemon
 
     /// Continues the swarm that this node is in; `createsSwarm`: or creates one.

@@ -1,4 +1,4 @@
-import Base
+package import Base
 package import ClusterPort
 import LinuxSystem
 package import Node
@@ -15,18 +15,16 @@ package enum ManagerProbes {
     package static func run(
         _ orders: Watched<NodeOrders>,
         _ calls: CallHandlers,
-        announce: (GossipNote) -> Void
+        announce: (_ closedManagers: [SocketEndpoint]) -> Void
     ) async {
-        defer { announce(GossipNote()) }
+        defer { announce([]) }
         // The rate of probes is fixed.
         while (try? await Task.sleep(for: period)) != nil {
             let now = orders.value
             let isNeeded = now.removal == nil && (now.trouble != nil || calls.isStalled)
             let managers =
                 isNeeded ? now.swarm?.managers.compactMap { SocketEndpoint($0.address) } : nil
-            announce(
-                GossipNote(closedManagers: await closed(among: managers ?? []).map(\.endpoint))
-            )
+            announce(await closed(among: managers ?? []).map(\.endpoint))
         }
     }
 

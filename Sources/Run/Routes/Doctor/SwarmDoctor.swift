@@ -43,10 +43,16 @@ package struct SwarmDoctor: Sendable {
         let canCall = node.managers.allSatisfy {
             !$0.isLeader || $0.id == node.id || state.node($0.id)?.level ?? .first >= .probes
         }
-        let diagnosis =
+        async let silent = Self.silentNameServers(in: state)
+        var diagnosis =
             canCall
             ? await examine(nodes, state, manager)
             : await alone(node, why: "the leader runs an older Waggle")
+        // A manager that has failed, or cannot open the address, is reported already.
+        let absent = diagnosis.findings.filter { $0.check == .node }.map(\.node)
+        for check in await silent where !absent.contains(check.node) {
+            check.addFailure(to: &diagnosis)
+        }
         return Self.json(
             canCall ? nodes.map(\.shownName) : [node.machine.name],
             diagnosis,
@@ -140,6 +146,21 @@ package struct SwarmDoctor: Sendable {
         var confirmed = diagnosis(all)
         confirmed.addUnconfirmed(of: first)
         return confirmed
+    }
+
+    private static func silentNameServers(in state: ClusterState) async -> [NameServerCheck] {
+        var silent = NameServerCheck.all(in: state)
+        for _ in 0..<2 where !silent.isEmpty {
+            let probes: [Probe] = silent.map { .datagram($0.server, $0.query) }
+            let replies = await onThread {
+                try? Probe.exchange(probes, milliseconds: PeerProbes.milliseconds).replies
+            }
+            guard let replies else { return [] }
+            silent = silent.indices.filter { !NameServerCheck.isAnswer(replies[$0] ?? []) }.map {
+                silent[$0]
+            }
+        }
+        return silent
     }
 
     /// Lets the nodes probe each other once.

@@ -14,6 +14,8 @@ struct LocalResolvers: Sendable {
     enum Question: Codable {
         case explain(name: String, type: String, from: String)
         case query([UInt8], isStream: Bool, from: String)
+        /// A case of its own, so that an earlier version refuses it instead of answering itself.
+        case queryServer([UInt8], isStream: Bool, from: String, server: String)
         case problems
     }
 
@@ -45,6 +47,10 @@ struct LocalResolvers: Sendable {
         case .query(let message, let isStream, let from):
             try await call.writeMessage(
                 try await query(message, isStream: isStream, in: required(from))
+            )
+        case .queryServer(let message, let isStream, let from, let server):
+            try await call.writeMessage(
+                try await query(message, isStream: isStream, in: required(from), server: server)
             )
         case .problems: try await call.writeMessage(await problems())
         }
@@ -81,9 +87,10 @@ struct LocalResolvers: Sendable {
     func query(
         _ message: [UInt8],
         isStream: Bool,
-        in sandbox: SandboxReport
+        in sandbox: SandboxReport,
+        server: String? = nil
     ) async throws -> [UInt8] {
-        guard let address = sandbox.address.flatMap({ SocketEndpoint($0) }) else {
+        guard let address = (server ?? sandbox.address).flatMap({ SocketEndpoint($0) }) else {
             throw DockerFault(
                 503,
                 "\(sandbox.request.name) has no resolver: \(sandbox.error ?? "it has not started")"
@@ -93,7 +100,9 @@ struct LocalResolvers: Sendable {
         let reply = try await onThread {
             try exchange.ask(message, isStream: isStream, milliseconds: Self.queryMilliseconds)
         }
-        guard let reply else { throw DockerFault(504, "the resolver did not answer") }
+        guard let reply else {
+            throw DockerFault(504, "\(server ?? "the resolver") did not answer")
+        }
         return reply
     }
 

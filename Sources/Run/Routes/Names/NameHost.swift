@@ -7,14 +7,14 @@ package import Node
 package protocol NameHost: Sendable {
     /// `dns.external` now and after each reload.
     func zoneSettings() -> any AsyncSequence<ZoneSettings?, Never>
-    /// The addresses of the members that are alive, without confirmed suspects.
-    func liveMembers() async -> Set<IPAddress>
+    /// Gossip's members now and after each change, and whether this node hears none of them.
+    func members() -> any AsyncSequence<([ZoneMember], isIsolated: Bool), Never>
     /// Serves the zone in place of any earlier one; nil stops that.
     ///
     /// Throws: `SystemError` if the address cannot be opened.
-    func serve(
-        _ zone: (names: [DomainName: [RecordSet]], ZoneSettings, SocketEndpoint)?
-    ) async throws
+    func serve(_ zone: ZoneAnswers?) async throws
+    /// Tells the other managers whether clients cannot reach the zone here.
+    func announce(isZoneClosed: Bool)
     /// The resolvers of this node.
     func sandboxes() async throws -> [SandboxReport]
     /// How one of them answers a query.

@@ -36,19 +36,26 @@ package struct ResolverSearch: Sendable {
         return ["node": .string(node)]
     }
 
-    /// The reply of the resolver to a DNS message.
+    /// The reply to a DNS message: of the resolver, or of a server as the container reaches it.
     package func query(
         _ message: [UInt8],
         isStream: Bool,
-        from text: String
+        from text: String,
+        server: String? = nil
     ) async throws -> [UInt8] {
+        if let server, SocketEndpoint(server) == nil {
+            throw DockerFault(400, "server: expected ADDRESS:PORT")
+        }
         guard (12...65_535).contains(message.count) else {
             throw DockerFault(400, "the body is no DNS message")
         }
         if let sandbox = try await local.sandbox(of: text) {
-            return try await local.query(message, isStream: isStream, in: sandbox)
+            return try await local.query(message, isStream: isStream, in: sandbox, server: server)
         }
-        return try await ask(text) { .query(message, isStream: isStream, from: $0) }.answer
+        return try await ask(text) { from in
+            server.map { .queryServer(message, isStream: isStream, from: from, server: $0) }
+                ?? .query(message, isStream: isStream, from: from)
+        }.answer
     }
 
     /// The document of `waggle explain`, with what the swarm knows as hints.
@@ -143,6 +150,7 @@ package struct ResolverSearch: Sendable {
                     try await call(node, question(from), within: Self.callTimeout), node.hostname
                 )
             } catch {
+                if error.status == 503 { throw error }
                 first = first ?? error
             }
         }
@@ -167,6 +175,12 @@ package struct ResolverSearch: Sendable {
             throw DockerFault(
                 409,
                 "cannot ask \(node.hostname); upgrade Waggle on \(leader.hostname) first"
+            )
+        }
+        guard await swarm.manager?.current(isWriting: true) != nil else {
+            throw DockerFault(
+                503,
+                "cannot ask \(node.hostname): the swarm has no quorum; run the command there"
             )
         }
         let result: Result<Answer, DockerFault>? = await withTimeout(limit) {

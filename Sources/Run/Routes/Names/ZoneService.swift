@@ -1,3 +1,4 @@
+import LinuxSystem
 import Base
 package import DockerWire
 import HTTPAPI
@@ -8,112 +9,99 @@ import SwarmCore
 import Synchronization
 import Waiting
 
-/// Serves the zone for clients outside while this node is a manager.
-///
-/// It compares the state and gossip's members with what it serves, and needs no leader for that.
+/// Drives the `ZoneKeeper` while the configuration has a zone for clients outside.
 package final class ZoneService: Sendable {
-    private static let pause = Duration.milliseconds(200)
-
-    private struct Served: Equatable {
-        let settings: ZoneSettings
-        let address: SocketEndpoint
-        let facts: ZoneFacts
-        let alive: Set<IPAddress>
-    }
-
-    private struct State {
-        var served: Served?
-        /// The index of the state that `served` is from.
-        var applied = Version.zero
-        /// Why the address could not be opened, and when to try again.
-        var failure: (text: String, retry: ContinuousClock.Instant)?
-        var clash: String?
-    }
-
-    private let state = Mutex(State())
+    private let keeper = Mutex<ZoneKeeper?>(nil)
+    /// Counts the keeper's inputs.
+    private let inputs = Watched(0)
 
     /// Begins without a zone.
     package init() {}
 
     /// Empty unless clients cannot reach the zone.
     package var problems: [NodeProblem] {
-        state.withLock { state in
-            guard let why = state.clash ?? state.failure?.text, let address = state.served?.address
-            else {
-                return []
-            }
-            let text = "dns.external: cannot serve the zone at \(address): \(why)"
-            return [NodeProblem(.node, "\(text); free that port, or set dns.external.listen")]
-        }
+        keeper.withLock { $0?.problem }.map { [NodeProblem(.node, $0)] } ?? []
     }
 
     /// Follows the configuration until its task is cancelled.
     package func run(on node: any LocalNode, _ host: any NameHost) async {
-        var following: Task<Void, Never>?
-        for await settings in host.zoneSettings() {
-            following?.cancel()
-            await following?.value
-            following = Task {
-                await compare(settings, node, host)
-                // Only a cancellation ends the sleep early.
-                while settings != nil, (try? await Task.sleep(for: Self.pause)) != nil {
-                    await compare(settings, node, host)
+        await withNewest(of: host.zoneSettings(), isSame: ==) { [self] settings in
+            keeper.withLock { $0 = settings.map { ZoneKeeper($0) } }
+            await serve(nil, host)
+            guard settings != nil else { return }
+            await withDiscardingTaskGroup { group in
+                group.addTask { await self.followManager(of: node) }
+                group.addTask {
+                    for await (all, isIsolated) in host.members() {
+                        self.post(.members(all, isIsolated: isIsolated))
+                    }
                 }
+                await drive(node, host)
             }
         }
-        following?.cancel()
     }
 
-    private func compare(
-        _ settings: ZoneSettings?,
-        _ node: any LocalNode,
-        _ host: any NameHost
-    ) async {
-        let (old, parts) = (state.withLock { $0 }, node.running)
-        // A manager without a state would deny every name.
-        guard let settings, let cluster = parts.manager?.state, let member = parts.member,
-            cluster.node(member.id) != nil, let own = member.host
-        else {
-            if old.served != nil, (try? await host.serve(nil)) != nil {
-                state.withLock { $0 = State() }
-            }
-            return
+    private func post(_ input: ZoneKeeper.Input) {
+        keeper.withLock { $0?.handle(input, at: Clock.now()) }
+        inputs.change { $0 += 1 }
+    }
+
+    private func followManager(of node: any LocalNode) async {
+        func isSame(_ old: RunningParts, _ new: RunningParts) -> Bool {
+            old.manager === new.manager && old.member?.host == new.member?.host
         }
-        let known =
-            old.applied == cluster.applied && old.served?.settings == settings
-            ? old.served?.facts : nil
-        let new = Served(
-            settings: settings,
-            address: settings.listen ?? SocketEndpoint(address: own, port: 53),
-            facts: known ?? ZoneFacts(cluster, zone: settings.zone, own: member.id),
-            alive: await host.liveMembers().union([own])
-        )
-        var next = State(
-            served: new,
-            applied: cluster.applied,
-            failure: old.failure,
-            clash: new.facts.clash(at: new.address, on: member.id)
-        )
-        if new != old.served || old.failure.map({ $0.retry <= .now }) == true {
-            do {
-                let names = await onThread { SwarmZone(new.facts, alive: new.alive).records }
-                try await host.serve((names, settings, new.address))
-                next.failure = nil
-            } catch {
-                next.failure = ("\(error)", .now + .seconds(2))
+        await withNewest(of: node.changes(), isSame: isSame) { [self] parts in
+            guard let manager = parts.manager, let address = parts.member?.host else { return }
+            for await standing in manager.standings() {
+                post(
+                    .manager(
+                        standing.map {
+                            .init(node: manager.node, address: address, state: $0, hasLeader: $1)
+                        }
+                    )
+                )
             }
+            post(.manager(nil))
         }
-        state.withLock { [next] in $0 = next }
+    }
+
+    private func drive(_ node: any LocalNode, _ host: any NameHost) async {
+        while !Task.isCancelled {
+            let seen = inputs.value
+            keeper.withLock { _ = $0?.wakeIfDue(at: Clock.now()) }
+            while let output = keeper.withLock({ $0?.next() }) {
+                switch output {
+                case .confirm:
+                    post(.confirmed(await node.manager?.current(isWriting: true)?.applied))
+                case .serve(let answers): await serve(answers, host)
+                }
+            }
+            let due = keeper.withLock { $0?.nextWake?.moment } ?? .distantFuture
+            await inputs.wait(until: due) { $0 != seen }
+        }
+    }
+
+    private func serve(_ answers: ZoneAnswers?, _ host: any NameHost) async {
+        do {
+            try await host.serve(answers)
+            post(.served(failure: nil))
+        } catch {
+            let advice =
+                (error as? SystemError)?.isAddressInUse == true
+                ? "free that port, or set dns.external.listen"
+                : "set dns.external.listen to an address of this machine"
+            post(.served(failure: "\(error); \(advice)"))
+        }
+        host.announce(isZoneClosed: !problems.isEmpty)
     }
 
     /// How the zone answers a query; nil for a name outside of it.
     func report(of name: DomainName, _ type: RecordType) -> ExplainReport? {
-        guard let served = state.withLock({ $0.served }), name.isAtOrBelow(served.settings.zone)
+        guard let served = keeper.withLock({ $0?.answers }), name.isAtOrBelow(served.settings.zone)
         else {
             return nil
         }
-        let zone = SwarmZone(served.facts, alive: served.alive)
-        let names = zone.records
+        let names = served.records
         let set = names[name]?.first { $0.type == type }
         let exists = names.keys.contains { $0.isAtOrBelow(name) }
         return ExplainReport(
@@ -123,9 +111,10 @@ package final class ZoneService: Sendable {
             steps: [
                 .init("server", problems.first?.text ?? "this manager answers at \(served.address)")
             ]
-                + zone.reasons(for: name).map { .init($0.what, $0.detail) },
-            verdict: set != nil ? .answer : exists ? .noData : .nxDomain,
-            rcode: exists ? "NOERROR" : "NXDOMAIN",
+                + served.reasons(for: name).map { .init($0.what, $0.detail) },
+            verdict: set != nil
+                ? .answer : exists ? .noData : served.isComplete ? .nxDomain : .refused,
+            rcode: exists ? "NOERROR" : served.isComplete ? "NXDOMAIN" : "SERVFAIL",
             answers: set.map { set in set.data.map { "\(name). \(set.ttl) IN \(type) \($0.text)" } }
                 ?? []
         )

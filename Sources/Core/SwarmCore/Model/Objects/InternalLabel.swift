@@ -12,6 +12,7 @@ package enum InternalLabel: String, CaseIterable, Sendable {
     case problem = "waggle.problem"
     case publishedAddresses = "waggle.published"
     case zone = "waggle.zone"
+    case zoneAddress = "waggle.zone.address"
     case images = "waggle.images"
     case devices = "waggle.devices"
 
