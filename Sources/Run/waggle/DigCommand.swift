@@ -15,13 +15,18 @@ struct DigCommand: AsyncParsableCommand {
 
     @Option(help: Resolver.help) var from: String
     @OptionGroup var socket: SocketOption
-    @Argument(parsing: .allUnrecognized, help: "Arguments of dig.") var arguments: [String] = []
+    @Argument(
+        parsing: .allUnrecognized,
+        help: "Arguments of dig; @ADDRESS asks that server from the container."
+    ) var arguments: [String] = []
 
     func run() async throws {
         let resolver = try await Resolver(from, at: socket.daemon(for: "dig"))
+        let asked = try DigArguments(arguments)
         func words(_ server: SocketEndpoint) -> [String] {
-            ["dig", "@\(server.address)", "-p", "\(server.port)"] + arguments
+            ["dig", "@\(server.address)", "-p", "\(server.port)"] + asked.rest
         }
+        let server = asked.server(besides: resolver.address)
         guard Resolver.isInstalled("dig") else {
             throw CommandFailure(
                 .failed,
@@ -30,9 +35,10 @@ struct DigCommand: AsyncParsableCommand {
                 advice: "install bind9-dnsutils, or use 'waggle query --from'"
             )
         }
-        guard let relay = resolver.relay else {
-            throw resolver.run(words(resolver.address), for: "dig")
+        guard var relay = resolver.relay else {
+            throw resolver.run(words(server ?? resolver.address), for: "dig")
         }
+        relay.server = server
         let status = try await relay.run { server in
             try await onThread { [words = words(server)] in
                 try Program.relay(words, showsOutput: true)

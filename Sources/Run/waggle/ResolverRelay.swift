@@ -11,6 +11,8 @@ struct ResolverRelay: Sendable {
     /// What `--from` names.
     let from: String
     let daemon: APIClient
+    /// The server to ask from the container; nil for its resolver.
+    var server: SocketEndpoint?
 
     /// Serves UDP and TCP at one port while `body` runs.
     func run<Value>(_ body: (SocketEndpoint) async throws -> Value) async throws -> Value {
@@ -47,10 +49,13 @@ struct ResolverRelay: Sendable {
         }
     }
 
-    /// The resolver's reply; after a failure, which it prints, SERVFAIL.
+    /// The resolver's reply; after a failure, which it prints, SERVFAIL, or nothing for a `server`.
     fileprivate func reply(to message: [UInt8], isStream: Bool) async -> [UInt8] {
         do {
-            let query: [APIRequest.Parameter] = [.init("from", from), .init("tcp", "\(isStream)")]
+            let query: [APIRequest.Parameter] = [
+                .init("from", from), .init("tcp", "\(isStream)"),
+                .init("server", server.map { "\($0)" } ?? ""),
+            ]
             return try await LocalAPI(client: daemon, words: []).send(
                 "POST",
                 ["swarm", "query"],
@@ -59,7 +64,8 @@ struct ResolverRelay: Sendable {
             ).body
         } catch {
             Console.complain((error as? CommandFailure)?.line ?? "waggle: \(error)")
-            return message.count < 12 ? [] : message[..<2] + [message[2] | 0x80, 2] + message[4...]
+            return message.count < 12 || server != nil
+                ? [] : message[..<2] + [message[2] | 0x80, 2] + message[4...]
         }
     }
 }
@@ -74,6 +80,7 @@ private final class RelayedDatagrams: ChannelInboundHandler {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         Task { [relay, channel = context.channel, query = unwrapInboundIn(data)] in
             let reply = await relay.reply(to: Array(query.data.readableBytesView), isStream: false)
+            if reply.isEmpty { return }
             let envelope = AddressedEnvelope(
                 remoteAddress: query.remoteAddress,
                 data: ByteBuffer(bytes: reply)
@@ -96,6 +103,7 @@ private final class RelayedStream: ChannelInboundHandler {
         while let frame = received.readLengthPrefixedSlice(as: UInt16.self) {
             Task { [relay, channel = context.channel] in
                 let reply = await relay.reply(to: Array(frame.readableBytesView), isStream: true)
+                if reply.isEmpty { return channel.close(promise: nil) }
                 var out = ByteBuffer(integer: UInt16(clamping: reply.count))
                 out.writeBytes(reply)
                 channel.writeAndFlush(out, promise: nil)
