@@ -35,6 +35,28 @@ works() {
     for address in $all; do get "$address:8080/hostname" || return; done
 }
 check "a client reaches the service by its name" works
+
+# node3 is cut off from the other nodes, but not from clients.
+check "the tasks leave node3" docker service update -d --replicas 2 --update-parallelism 0 --constraint-add node.hostname!=node3 shop_web
+eventually "it has none" not prints . on 3 ps -q -f name=shop_web
+eventually "all nodes answer" works
+at 3 nft 'add table ip cut; add chain ip cut in { type filter hook prerouting priority -400; ip saddr 192.0.2.1-192.0.2.2 drop; }'
+at 3 nft 'add chain ip cut out { type filter hook postrouting priority 0; ip daddr 192.0.2.1-192.0.2.2 drop; }'
+sleep 10
+for _ in $(seq 32); do
+    prints '192.0.2.[12]' resolve shop-web.swarm.example.com > "$work/output" || give_up "each lookup has a working node"
+    prints '192.0.2.[12]' dig +short @192.0.2.3 shop-web.swarm.example.com > "$work/output" || give_up "node3 keeps its answers"
+    sleep 1
+done
+check "node3 still knows the others" prints '^192.0.2.1$' dig +short @192.0.2.3 node1.node.swarm.example.com
+check "it denies nothing" prints 'status: SERVFAIL' dig @192.0.2.3 new.swarm.example.com
+check "and explain says why" prints 'keeps its last answers' waggle_on 3 explain new.swarm.example.com
+check "without a quorum it blames no other node" refuses 'no quorum' waggle_on 3 explain --from shop_web web
+check "the others leave it out" not prints 192.0.2.3 dig +short @192.0.2.1 shop_web.swarm.example.com
+at 3 nft delete table ip cut
+eventually "the partition ends" prints 'status: NXDOMAIN' dig @192.0.2.3 new.swarm.example.com
+eventually "and all nodes are ready" not prints 'Down|Unreachable' docker node ls
+
 ip link set port1 down
 export DOCKER_HOST=unix://$work/2/waggle.sock
 begun=$SECONDS
