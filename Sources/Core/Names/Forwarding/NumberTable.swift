@@ -3,7 +3,9 @@
 /// A forwarded query needs some thirty look-ups, for which a dictionary's keyed hash is too slow.
 @usableFromInline
 package struct NumberTable<Value> {
-    /// 0 for a free place. Their count is a power of two, and at least half are free.
+    /// 0 for a free place.
+    ///
+    /// Their count is a power of two, and at least half are free.
     @usableFromInline var numbers = [UInt64](repeating: 0, count: 16)
     @usableFromInline var values: [Value?]
     /// The number of values.
