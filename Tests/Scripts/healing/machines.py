@@ -114,7 +114,7 @@ class Machine:
             folder.mkdir(parents=True)
             run("mount", "-t", "tmpfs", "-o", f"size={size},mode=700", "tmpfs", folder)
         self.engine = subprocess.Popen(
-            [ROOT / "fixtures/docker/engine", self.space, self.folder / "engine", "alone"],
+            [ROOT / "fixtures/docker/engine", self.space, self.folder / "engine", lab.engines],
             env={**os.environ, "ENGINE": "newest" if number == 0 else ""},
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
@@ -268,8 +268,8 @@ class Machine:
 class Lab:
     """Machines on one switch, which also has their upstream DNS server."""
 
-    def __init__(self, waggle: str, work: pathlib.Path) -> None:
-        self.waggle, self.work = waggle, work
+    def __init__(self, waggle: str, work: pathlib.Path, engines: str) -> None:
+        self.waggle, self.work, self.engines = waggle, work, engines
         self.middle = f"healing{os.getpid()}"
         self.machines: list[Machine] = []
 
@@ -287,14 +287,14 @@ class Lab:
 
 
 @contextlib.contextmanager
-def laboratory(waggle: str, count: int) -> Iterator[Lab]:
-    """Machines whose daemons run; after a failure, their logs stay."""
+def laboratory(waggle: str, count: int, engines: str = "alone") -> Iterator[Lab]:
+    """Machines whose daemons run; after a failure, their logs stay. `engines` is for fixtures/docker/engine."""
     os.environ["PATH"] = f"{ROOT}/.build-tools/bin:{os.environ['PATH']}"
     missing = [name for name in ("dockerd", "docker", "busybox", "nft", "wg") if not shutil.which(name)]
     if os.geteuid() != 0 or missing or not os.access(waggle, os.X_OK):
         sys.exit(f"waggle: this needs root, the executable {waggle}, and the packages of `.ci/install peers`")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
-    lab = Lab(os.path.abspath(waggle), pathlib.Path(tempfile.mkdtemp(prefix="healing-")))
+    lab = Lab(os.path.abspath(waggle), pathlib.Path(tempfile.mkdtemp(prefix="healing-")), engines)
     with contextlib.ExitStack() as stack:
         run("ip", "netns", "add", lab.middle)
         stack.callback(run, "ip", "netns", "delete", lab.middle)
