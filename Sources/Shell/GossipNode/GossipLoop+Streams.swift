@@ -71,7 +71,24 @@ extension GossipLoop {
 
     /// Sends a user message over a stream of its own, without an answer.
     mutating func publish(_ bytes: [UInt8], to peer: PeerAddress, at now: Moment) {
-        guard streams.hasRoomToOpen, let descriptor = connect(to: peer) else {
+        let until = now.advanced(milliseconds: settings.rules.streamTimeout)
+        if !streams.enqueue(bytes, to: peer, until: until) { counters.add(.streamsUnreachable) }
+        publishWaiting(at: now)
+    }
+
+    mutating func publishWaiting(at now: Moment) {
+        while let next = streams.dequeue() {
+            open(next.bytes, to: next.peer, until: next.until, at: now)
+        }
+    }
+
+    private mutating func open(
+        _ bytes: [UInt8],
+        to peer: PeerAddress,
+        until: Moment,
+        at now: Moment
+    ) {
+        guard now < until, let descriptor = connect(to: peer) else {
             counters.add(.streamsUnreachable)
             return
         }

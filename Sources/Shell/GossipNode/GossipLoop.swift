@@ -133,6 +133,7 @@ struct GossipLoop: ~Copyable {
             wait(until: nextWake)
             serve()
             judge()
+            publishWaiting(at: Clock.now())
             flush()
         }
         inbox.close()

@@ -11,6 +11,7 @@ struct GossipStreamTable: ~Copyable {
     static let acceptedPerTurnMax = 16
     /// The most bytes per read.
     static let readBytesMax = 65_536
+    private static let waitingBytesMax = 32 << 20
 
     private let limits: GossipLimits
     private let counters: GossipCounters
@@ -26,6 +27,10 @@ struct GossipStreamTable: ~Copyable {
     /// Released for a moment to accept a stream when no descriptor is left.
     private var spare: Descriptor?
 
+    /// User messages that wait for a stream, with the end of their time.
+    private var waiting: ArraySlice<(bytes: [UInt8], peer: PeerAddress, until: Moment)> = []
+    private var waitingBytes = 0
+
     init(limits: GossipLimits, counters: GossipCounters) {
         self.limits = limits
         self.counters = counters
@@ -37,6 +42,24 @@ struct GossipStreamTable: ~Copyable {
     var count: Int { streams.count }
     private var openedCount: Int { streams.count - acceptedCount }
     var hasRoomToOpen: Bool { openedCount < limits.openedStreamsMax }
+
+    /// Lets a user message wait for a stream; false if too much is waiting.
+    mutating func enqueue(_ bytes: [UInt8], to peer: PeerAddress, until: Moment) -> Bool {
+        guard waitingBytes < Self.waitingBytesMax else { return false }
+        waiting.append((bytes, peer, until))
+        waitingBytes += bytes.count
+        return true
+    }
+
+    /// The oldest waiting message, if there is room for it; some streams stay free for probes.
+    mutating func dequeue() -> (bytes: [UInt8], peer: PeerAddress, until: Moment)? {
+        guard openedCount < limits.openedStreamsMax - limits.openedStreamsMax / 8,
+            let first = waiting.popFirst()
+        else { return nil }
+        waitingBytes -= first.bytes.count
+        if waiting.isEmpty { waiting = [] }
+        return first
+    }
 
     /// Whether a member is receiving this node's address, and may know it already.
     var isGreeting: Bool { streams.values.contains { $0.greeting == .reported } }
