@@ -12,9 +12,18 @@ struct SyncTask: Hashable {
 
     var id: String { "task\(number)" }
     var address: IPv4Address {
-        IPv4Address(10, UInt8(network), UInt8(1 + number / 250), UInt8(1 + number % 250))
+        IPv4Address(
+            UInt8(10 + network / 256),
+            UInt8(network % 256),
+            UInt8(1 + number / 250),
+            UInt8(1 + number % 250)
+        )
     }
-    var vip: IPv4Address? { service.map { IPv4Address(10, UInt8(network), 0, UInt8(100 + $0)) } }
+    var vip: IPv4Address? {
+        service.map {
+            IPv4Address(UInt8(10 + network / 256), UInt8(network % 256), 0, UInt8(100 + $0))
+        }
+    }
 
     var endpoint: Endpoint {
         var endpoint = Endpoint(id: id, network: SyncWorld.names[network], name: Self.name(id))
@@ -109,6 +118,7 @@ final class SyncGossip {
     var events: [MemberNews] = []
     var news: [TableNews] = []
     var isAnnounced = false
+    var openStreams = 0
     /// Those who wait for the answer to a push/pull; nil closes the stream.
     var askers: [StreamID: (PushPull?) -> Void] = [:]
     /// Inputs from the control thread keep their order.

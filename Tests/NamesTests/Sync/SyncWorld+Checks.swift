@@ -10,15 +10,15 @@ extension SyncWorld {
     /// `isExact`: whether the kernel must have forgotten the addresses of ended containers too.
     func difference(on machine: SyncMachine, isExact: Bool) -> String? {
         guard let daemon = machine.daemon, daemon.hasAdopted else { return "it has not started" }
+        let tasks = Dictionary(grouping: machines.flatMap(\.tasks), by: \.network)
+        let others = machines.filter { $0 !== machine }.map(\.ownPeers)
         for network in machine.networks {
-            let (id, tasks) = (Self.ids[network], machines.flatMap(\.tasks))
-            let live = tasks.filter { $0.network == network }
+            let (id, live) = (Self.ids[network], tasks[network] ?? [])
             let names = daemon.registry.allEndpoints(in: Self.names[network])
                 .map { $0.condition == .active ? $0.id : "(\($0.id))" }
             if names != live.map(\.id).sorted() { return "\(id) has the names \(names)" }
 
-            let others = machines.filter { $0 !== machine }
-            let wanted = Set(others.flatMap { $0.ownPeers[id].map { Array($0.values) } ?? [] })
+            let wanted = Set(others.flatMap { $0[id].map { Array($0.values) } ?? [] })
             let peers = Set(machine.peers["\(id)"] ?? [])
             if isExact ? peers != wanted : !wanted.isSubset(of: peers) {
                 let wrong = peers.symmetricDifference(wanted)

@@ -52,6 +52,12 @@ extension SyncWorld {
             send(all.map { .user($0.bytes) }, from: machine, to: peer)
         case .datagram(let bytes, let peer): send([.user(bytes)], from: machine, to: peer)
         case .stream(let bytes, let peer):
+            // Production's limit; there the others wait, but may expire.
+            if gossip.openStreams >= 64 || streamLoss > 0 && generator.below(100) < streamLoss {
+                return
+            }
+            gossip.openStreams += 1
+            later(3) { gossip.openStreams -= 1 }
             deliver(from: machine, to: peer) { [self] other in
                 other.tables.handle(.received(bytes, from: nil, isStream: true), at: now)
             }

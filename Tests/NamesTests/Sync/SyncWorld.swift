@@ -9,8 +9,10 @@ import Names
 /// The network, the kernel and the queues between the two threads are models. All random numbers
 /// come from the seed, so that a run can be repeated.
 final class SyncWorld {
-    static let names = ["ingress", "shop", "admin"].map(SyncTask.name)
-    static let ids = ["net0", "net1", "net2"].map { NetworkID($0) }
+    static let names = (["ingress", "shop", "admin"] + (3..<300).map { "stack\($0)" }).map(
+        SyncTask.name
+    )
+    static let ids = names.indices.map { NetworkID("net\($0)") }
 
     let seed: UInt64
     let machines: [SyncMachine]
@@ -18,6 +20,9 @@ final class SyncWorld {
     private(set) var now = Moment(nanoseconds: 1_000_000_000_000)
     /// How many of 100 datagrams, and of 100 batches of table news, are lost.
     var loss: (datagrams: UInt32, news: UInt32) = (0, 0)
+    /// How many of 100 streams with tables are lost.
+    var streamLoss: UInt32 = 0
+    var networkCount = 3
     /// The results of audits.
     private(set) var audits: [Int?] = []
     /// What happened, the latest last.
@@ -89,7 +94,9 @@ final class SyncWorld {
         daemon.apply([.addEndpoints(machine.stored.map(\.endpoint))], at: now)
         later(below(50)) { [self] in
             guard machine.daemon === daemon else { return }
-            daemon.swarm.names = Dictionary(uniqueKeysWithValues: zip(Self.names, Self.ids))
+            daemon.swarm.names = Dictionary(
+                uniqueKeysWithValues: zip(Self.names.prefix(networkCount), Self.ids)
+            )
             daemon.swarm.tunnel = machine.address.address
             daemon.handle(.swarm(daemon.swarm), at: now)
             daemon.handle(.applied(daemon.registry.follow(swarm: [Self.names[0]])), at: now)

@@ -116,6 +116,41 @@ struct TableSyncTests {
         }
     }
 
+    @Test("with 300 networks and lost streams, a restart takes no task from any kernel")
+    func manyNetworks() {
+        for seed in Self.seeds(6) {
+            let world = SyncWorld(seed: seed, machines: 2 + Int(seed + 1) % 2)
+            world.networkCount = 300
+            for machine in world.machines {
+                machine.tasks = (0..<300).map {
+                    SyncTask(number: 300 * machine.place + $0, network: $0, service: 0)
+                }
+                world.start(machine)
+                world.advance(milliseconds: 400)
+            }
+            guard world.expectRest(within: 6_000) else { continue }
+            var gaps: Set<String> = []
+            world.observe = { [count = world.machines.count] machine in
+                for (id, services) in machine.backends
+                where services.first?.value.count != count
+                    || machine.peers[id]?.count ?? 0 < count - 1
+                {
+                    gaps.insert("n\(machine.place) on \(id)")
+                }
+            }
+            let machine = world.machines[world.below(2)]
+            world.stop(machine)
+            world.streamLoss = [100, 0, 50][Int(seed % 3)]
+            world.start(machine)
+            world.advance(milliseconds: world.streamLoss == 0 ? 1_000 : 12_000)
+            let isQuick = world.streamLoss == 0
+            world.streamLoss = 0
+            world.expectRest(within: isQuick ? 0 : 6_000)
+            world.advance(milliseconds: 35_000)
+            #expect(gaps.isEmpty, "seed \(seed)")
+        }
+    }
+
     @Test("a network is ready once it has the names of all nodes, and no other one delays it")
     func readiness() throws {
         for seed in Self.seeds(6) {

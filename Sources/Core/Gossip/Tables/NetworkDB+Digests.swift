@@ -22,12 +22,20 @@ extension NetworkDB {
         }
         // Networks take turns if one ack cannot hold them all.
         ackAt = ready.count > AckDigest.rootsMax ? now.advanced(milliseconds: 1000) : nil
-        var roots: [AckDigest.Root] = []
-        for offset in 0..<min(ready.count, AckDigest.rootsMax) {
-            guard let network = networks[ready[(ackTurn + offset) % ready.count]] else { continue }
-            roots.append(AckDigest.Root(network: network.hash, root: network.entries.root))
+        var chosen: [NetworkID] = []
+        if ready.count > 4 * AckDigest.rootsMax {
+            // Among many, those in which an event may just have been lost get more turns.
+            let recent = ready.filter {
+                now.milliseconds(since: networks[$0]?.changedAt ?? now) < 15_000
+            }
+            chosen = Array(recent.shuffled(using: &generator).prefix(AckDigest.rootsMax - 1))
         }
-        ackTurn = ready.isEmpty ? 0 : (ackTurn + AckDigest.rootsMax) % ready.count
+        let turns = AckDigest.rootsMax - chosen.count
+        chosen += (0..<min(ready.count, turns)).map { ready[(ackTurn + $0) % ready.count] }
+        ackTurn = ready.isEmpty ? 0 : (ackTurn + turns) % ready.count
+        let roots = chosen.compactMap { networks[$0] }.map {
+            AckDigest.Root(network: $0.hash, root: $0.entries.root)
+        }
         put(.ackPayload(codec.ack(AckDigest(fill: 0, members: membersRoot, roots: roots))))
     }
 

@@ -238,7 +238,8 @@ extension NetworkDB {
         _ entry: TableEntry,
         of network: NetworkID,
         _ previous: [UInt8]?,
-        _ value: [UInt8]?
+        _ value: [UInt8]?,
+        isOwnerLost: Bool = false
     ) {
         put(
             .change(
@@ -248,7 +249,8 @@ extension NetworkDB {
                     owner: entry.owner,
                     previous: previous,
                     value: value,
-                    path: entry.path
+                    path: entry.path,
+                    isOwnerLost: isOwnerLost
                 )
             )
         )
@@ -299,7 +301,7 @@ extension NetworkDB {
         let until = now.advanced(milliseconds: rules.tombstoneKept)
         for entry in networks[network]?.entries.hide(node, until: until) ?? []
         where !entry.isHidden {
-            notifyReader(entry, of: network, entry.value, nil)
+            notifyReader(entry, of: network, entry.value, nil, isOwnerLost: true)
         }
     }
 

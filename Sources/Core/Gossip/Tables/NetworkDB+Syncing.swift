@@ -92,13 +92,18 @@ extension NetworkDB {
         askNext(for: id, at: now)
     }
 
-    /// Asks the next nodes for the table of a network; it is synced when none is left to ask.
+    /// Asks the next nodes for the table of a network; it is synced when one has sent it, or each
+    /// has said that it is waiting too.
     ///
     /// One capable node is enough, because digests keep its table complete. Any other node may
     /// lack entries, so three are asked.
     private mutating func askNext(for id: NetworkID, at now: Moment) {
         guard let network = networks[id], var joining = network.joining else { return }
-        let left = network.participants.filter { !joining.asked.contains($0) }
+        var left = network.participants.filter { !joining.asked.contains($0) }
+        if left.isEmpty, rules.extensions.contains(.soleSource) {
+            left = network.participants.filter { !joining.declined.contains($0) }
+            joining.repetitions += 1
+        }
         guard !left.isEmpty else {
             endJoining(of: id, at: now)
             return
@@ -112,12 +117,36 @@ extension NetworkDB {
                 good.isEmpty
                 ? draw(3, from: left, nil) : [good[Int(generator.below(UInt32(good.count)))]]
         }
-        joining.asked += asked
+        joining.asked += asked.filter { [known = joining.asked] in !known.contains($0) }
         joining.waitingFor = asked
         let wait = rules.extensions.contains(.soleSource) ? rules.joinWait : rules.bulkSyncWait
-        joining.until = now.advanced(milliseconds: wait)
+        joining.until = now.advanced(milliseconds: wait << min(joining.repetitions / 2, 2))
         networks[id]?.joining = joining
-        for node in asked { askForAll(of: [id], node, at: now) }
+        for node in asked { questions.networks[node, default: []].append(id) }
+        if waits.count < Questions.singleMax { return sendQuestions(at: now) }
+        questions.due = questions.due ?? now.advanced(milliseconds: Questions.pause)
+    }
+
+    /// Requests for tables that share streams, since a node may attach to hundreds of networks.
+    struct Questions: Sendable {
+        /// So many go at once, each on its own stream.
+        static let singleMax = 4
+        /// How long the others wait for more, in milliseconds.
+        static let pause: UInt64 = 10
+        static let networksMax = 128
+
+        var networks: [NodeName: [NetworkID]] = [:]
+        var due: Moment?
+    }
+
+    private mutating func sendQuestions(at now: Moment) {
+        for (node, all) in questions.networks.sorted(by: { $0.key < $1.key }) {
+            let ids = all.filter { networks[$0]?.joining != nil }
+            for start in stride(from: 0, to: ids.count, by: Questions.networksMax) {
+                askForAll(of: Array(ids[start...].prefix(Questions.networksMax)), node, at: now)
+            }
+        }
+        questions = Questions()
     }
 
     mutating func lookAtJoining(at now: Moment) {
@@ -125,10 +154,11 @@ extension NetworkDB {
             guard let joining = networks[id]?.joining, joining.until <= now else { continue }
             askNext(for: id, at: now)
         }
+        if let due = questions.due, due <= now { sendQuestions(at: now) }
     }
 
     var nextJoining: Moment? {
-        var next: Moment?
+        var next = questions.due
         for id in order {
             guard let until = networks[id]?.joining?.until else { continue }
             next = next.map { min($0, until) } ?? until
@@ -143,10 +173,9 @@ extension NetworkDB {
         isComplete: Bool,
         at now: Moment
     ) {
-        guard var joining = networks[id]?.joining,
-            let place = joining.waitingFor.firstIndex(of: node)
-        else { return }
-        joining.waitingFor.remove(at: place)
+        guard var joining = networks[id]?.joining, joining.asked.contains(node) else { return }
+        joining.waitingFor.removeAll { $0 == node }
+        if !joining.declined.contains(node) { joining.declined.append(node) }
         networks[id]?.joining = joining
         if rules.extensions.contains(.soleSource), isComplete {
             endJoining(of: id, at: now)
@@ -182,6 +211,9 @@ extension NetworkDB {
             networks: ids,
             broadcasts: broadcasts
         )
+        for id in ids where networks[id]?.joining?.time == nil {
+            networks[id]?.joining?.time = sync.time
+        }
         waits.append(
             Wait(
                 node: node,
@@ -256,12 +288,29 @@ extension NetworkDB {
             reply(to: sync, at: now)
             return
         }
-        let answered = waits.filter { $0.node == sync.node && $0.time < sync.time }
-        waits.removeAll { $0.node == sync.node && $0.time < sync.time }
-        for wait in answered {
-            for id in wait.networks {
-                answer(from: sync.node, of: id, isComplete: sync.networks.contains(id), at: now)
-            }
+        // What a node pushes by itself is no whole table.
+        if sync.reach == 0 { takeAnswer(sync, at: now) }
+    }
+
+    /// An answer counts only for the networks that it names.
+    ///
+    /// It lists those whose tables it has. For the others, it has the node's own attachment.
+    private mutating func takeAnswer(_ sync: BulkSync, at now: Moment) {
+        let complete = Set(sync.networks)
+        var named = complete
+        for case .network(let event) in sync.broadcasts.map(\.content) where event.node == sync.node
+        {
+            named.insert(event.network)
+        }
+        let place = waits.firstIndex { wait in
+            wait.node == sync.node && wait.time < sync.time && named.isSubset(of: wait.networks)
+        }
+        if let place { waits.remove(at: place) }
+        waits.removeAll {
+            $0.node == sync.node && $0.time < sync.time && named.isSuperset(of: $0.networks)
+        }
+        for id in named.sorted() where networks[id]?.joining?.time ?? sync.time < sync.time {
+            answer(from: sync.node, of: id, isComplete: complete.contains(id), at: now)
         }
     }
 
@@ -274,7 +323,7 @@ extension NetworkDB {
         let held = sync.networks.filter { networks[$0]?.isLeaving == false }
         // A capable node gets no incomplete table, so that it asks another node.
         let ready = held.filter { networks[$0]?.isSynced ?? false }
-        let ids = node.isCapable && rules.extensions.contains(.soleSource) ? ready : held
+        let whole = Set(node.isCapable && rules.extensions.contains(.soleSource) ? ready : held)
         var theirs: [NetworkID: [EntryKey: LamportTime]] = [:]
         if rules.extensions.contains(.deltaReplies) {
             for broadcast in sync.broadcasts {
@@ -282,16 +331,35 @@ extension NetworkDB {
                 theirs[event.network, default: [:]][event.entry] = event.time
             }
         }
-        var broadcasts = restarts(for: sync.node, at: now)
-        for id in ids {
-            broadcasts += attachments(to: id, for: sync.node)
+        var part = (
+            networks: [NetworkID](), broadcasts: restarts(for: sync.node, at: now), bytes: 0
+        )
+        for id in held {
+            let (known, isWhole) = (theirs[id] ?? [:], whole.contains(id))
+            var broadcasts = attachments(to: id, for: sync.node)
             guard let network = networks[id] else { continue }
-            let known = theirs[id] ?? [:]
-            for entry in network.entries.all {
+            for entry in network.entries.all where isWhole || entry.owner == own {
                 if let time = known[entry.entry], time >= entry.time { continue }
                 broadcasts.append(broadcast(of: entry, in: id, at: now))
             }
+            // A stream names only the networks that it has.
+            let bytes = broadcasts.reduce(0) { $0 + $1.bytes.count + 8 }
+            if part.bytes > 0, part.bytes + bytes > rules.streamBytes / 2 {
+                answer(part.networks, with: part.broadcasts, to: peer)
+                part = ([], [], 0)
+            }
+            if isWhole { part.networks.append(id) }
+            part.broadcasts += broadcasts
+            part.bytes += bytes
         }
+        answer(part.networks, with: part.broadcasts, to: peer)
+    }
+
+    private mutating func answer(
+        _ ids: [NetworkID],
+        with broadcasts: [TableBroadcast],
+        to peer: PeerAddress
+    ) {
         for part in parts(of: broadcasts) {
             let answer = BulkSync(
                 time: tableClock.tick(),
@@ -307,12 +375,14 @@ extension NetworkDB {
     /// Keeps the request of a node that membership does not know yet, and answers it when the node
     /// joins.
     private mutating func keepQuestion(_ sync: BulkSync, at now: Moment) {
+        let earlier = strangers.first { $0.sync.node == sync.node }?.sync.networks ?? []
         strangers.removeAll { $0.until <= now || $0.sync.node == sync.node }
         guard rules.extensions.contains(.prerequisites), strangers.count < rules.strangersMax else {
             return
         }
         var question = sync
         question.broadcasts = []
+        question.networks = Set(earlier + sync.networks).sorted().filter { networks[$0] != nil }
         strangers.append((question, now.advanced(milliseconds: rules.bulkSyncWait)))
     }
 
@@ -327,9 +397,6 @@ extension NetworkDB {
         let over = waits.filter { $0.until <= now }
         waits.removeAll { $0.until <= now }
         counts.bulkTimeouts += over.count
-        for wait in over {
-            for id in wait.networks { answer(from: wait.node, of: id, isComplete: false, at: now) }
-        }
     }
 
     /// Exchanges whole tables with one node for each network, except with nodes that compare

@@ -200,6 +200,8 @@ extension NetworkDB {
         /// nil if the entry no longer exists.
         package let value: [UInt8]?
         package let path: Path
+        /// Whether the entry is only hidden, as all of its owner are, since that does not answer.
+        package var isOwnerLost = false
     }
 
     /// An action that the table engine requests, in order.

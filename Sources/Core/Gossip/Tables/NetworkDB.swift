@@ -67,6 +67,7 @@ package struct NetworkDB: ~Copyable, Engine {
     // Syncing
     var bulkSyncAt: Moment
     var waits: [Wait] = []
+    var questions = Questions()
     /// Requests of nodes that membership does not know yet.
     var strangers: [(sync: BulkSync, until: Moment)] = []
     var repairs: [(node: NodeName, network: NetworkID, at: Moment)] = []

@@ -67,6 +67,12 @@ struct AttachedNetwork: Sendable {
     struct Joining: Sendable {
         var asked: [NodeName] = []
         var waitingFor: [NodeName] = []
+        /// Those that have answered without the table.
+        var declined: [NodeName] = []
+        /// How often silent nodes were asked again.
+        var repetitions = 0
+        /// That of the first request; answers have a later one.
+        var time: LamportTime?
         var until = Moment.zero
     }
 

@@ -29,6 +29,13 @@ struct PeerTable {
         return true
     }
 
+    /// Returns whether the node had any.
+    mutating func remove(of owner: NodeName) -> Bool {
+        let count = peers.count
+        peers = peers.filter { $0.value.owner != owner }
+        return peers.count < count
+    }
+
     /// One peer for each address, except those at `own`, which are from an earlier run of this node.
     ///
     /// Of two with one address, that of a node which is not `absent` counts. Otherwise the first one

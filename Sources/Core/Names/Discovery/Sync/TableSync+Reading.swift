@@ -26,6 +26,7 @@ extension TableSync {
         for item in news {
             switch item {
             case .change(let change):
+                if change.isOwnerLost { lose(change.owner) }
                 if let change = take(change, at: now) { changes.append(change) }
             case .synced(let id, let progress):
                 if tables[id]?.awaited == nil { advance(id, to: progress) }
@@ -37,6 +38,14 @@ extension TableSync {
             }
         }
         if !changes.isEmpty { turn.effect.merge(registry.take(changes, at: now)) }
+    }
+
+    /// Removes all peers of a node at once: while one is left, the others would count as ended.
+    private mutating func lose(_ owner: NodeName) {
+        guard turn.lost.insert(owner).inserted else { return }
+        for id in tables.keys.sorted() where tables[id]?.peers.remove(of: owner) == true {
+            turn.peers.insert(id)
+        }
     }
 
     private mutating func advance(_ id: NetworkID, to progress: TableProgress) {

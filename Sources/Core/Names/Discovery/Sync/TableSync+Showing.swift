@@ -9,9 +9,12 @@ extension TableSync {
         return table.progress == .complete || table.progress == .alone && !isPatient
     }
 
-    /// Stops waiting for the nodes that have not answered since the start.
+    /// Stops waiting for the nodes that have not joined since the start.
+    ///
+    /// A table that a member still owes stays unknown.
     mutating func losePatience() {
-        (shown.patientUntil, shown.kept) = (nil, [])
+        shown.patientUntil = nil
+        shown.kept = shown.kept.filter { tables[$0]?.hasNames == false }
         turn.peers.formUnion(tables.keys)
         turn.hasAllBackends = true
     }

@@ -6,7 +6,7 @@ extension TableSync {
     package struct Rules: Sendable {
         package var auditPeriod: UInt64 = 60_000
         package var savePeriod: UInt64 = 5_000
-        /// How long the kernel keeps the containers of nodes that do not answer after a start.
+        /// How long the kernel keeps its backends after a start, while no other node is a member.
         package var patience: UInt64 = 10_000
         /// Before a new id is asked for again.
         package var retry: UInt64 = 5_000
@@ -39,7 +39,7 @@ extension TableSync {
         /// Something else has changed the registry.
         case applied(Effect)
         case swarm(SwarmTables)
-        /// Report backends from now on; the kernel has earlier ones in the networks `kept`.
+        /// Report peers and backends now; the kernel has earlier ones in the networks `kept`.
         case balance(kept: Set<NetworkID>)
         /// `isLost`: some events before these were dropped.
         case members([MemberNews], isLost: Bool)
@@ -110,6 +110,8 @@ extension TableSync {
         var effect = Effect()
         var peers: Set<NetworkID> = []
         var backends: Set<DomainName> = []
+        /// The nodes whose entries were hidden.
+        var lost: Set<NodeName> = []
         /// Whether the ids of networks have changed.
         var hasAllBackends = false
     }

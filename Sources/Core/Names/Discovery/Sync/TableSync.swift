@@ -15,7 +15,7 @@ package import Gossip
 /// audit of each minute only finds and counts mistakes.
 ///
 /// The kernel outlives the daemon. After a start, it keeps the peers and backends of a network until
-/// a member has answered for that network. If none does, it follows this node's own tasks at once,
+/// a member has answered for that network. Without members, it follows this node's own tasks at once,
 /// and forgets the others after `Rules.patience`.
 ///
 /// This is an engine, except that the driver lends it the registry for each call.
@@ -72,6 +72,7 @@ package struct TableSync: ~Copyable {
             (shown.backends, shown.kept, shown.outdated) = (nil, kept, [])
             if !kept.isEmpty { shown.patientUntil = now.advanced(milliseconds: rules.patience) }
             shown.backends = backends(after: [:], of: registry)
+            put(.peers(shown.peers))
             put(.backends(shown.backends ?? [:]))
         case .members(let news, let isLost): take(news, isLost: isLost, &registry, at: now)
         case .news(let news, let isLost):
