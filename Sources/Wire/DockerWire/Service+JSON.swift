@@ -159,7 +159,7 @@ struct TaskCounts: Hashable {
             }
             return UInt64(count)
         }
-        running = count { $0.value.observed == .running }
+        running = count { $0.value.observed == .running && !$0.value.isLost(in: state) }
         if isJob { completed = count { $0.value.observed == .complete } }
         switch mode {
         case .replicated(let replicas): desired = replicas

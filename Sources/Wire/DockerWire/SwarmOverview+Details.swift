@@ -71,7 +71,8 @@ extension SwarmOverview {
             "name": .string(name(of: task)),
             "service": .string(task.template.value.serviceAnnotations.name),
             "node": .optional(task.node.flatMap { state.node($0)?.hostname }),
-            "nodeID": .optional(task.node?.description), "state": .string(task.observed.name),
+            "nodeID": .optional(task.node?.description),
+            "state": .string(task.isLost(in: state) ? "unknown" : task.observed.name),
             "addresses": .strings(task.isLive ? addresses.map { "\($0.address)" } : []),
             "since": Self.seconds(
                 task.status.time == .zero ? task.meta.createdAt : task.status.time

@@ -53,8 +53,9 @@ package struct SwarmOverview {
             "availability": .string("\(other.spec.availability)"),
             "problem": .optional(other.description?.problem),
             "tasks": .object(
-                counts.sorted { $0.key < $1.key }.map {
-                    JSONMember($0.key.name, .integer($0.value))
+                counts.sorted { $0.key < $1.key }.map { state, count in
+                    let isLost = state == .running && other.status.state == .down
+                    return JSONMember(isLost ? "unknown" : state.name, .integer(count))
                 }
             ),
             "probes": .bool(other.level >= .probes),
@@ -67,7 +68,8 @@ package struct SwarmOverview {
         let problems = tasks.filter { $0.shownProblem != "" && $0.observed != .shutdown }
             .sorted { $0.meta.createdAt > $1.meta.createdAt }
         let current = tasks.count {
-            $0.observed == .running && $0.template.value.spec == service.spec.task
+            $0.observed == .running && !$0.isLost(in: state)
+                && $0.template.value.spec == service.spec.task
         }
         return [
             "name": .string(service.name),

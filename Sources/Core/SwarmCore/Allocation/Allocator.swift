@@ -251,7 +251,8 @@ package struct Allocator: Sendable {
             !services.contains(service)
         {
             let text = "its service waits for addresses or ports"
-            let reason = Reason(.serviceWaits, text, since: time)
+            let reason =
+                state.find(service)?.value.reason ?? Reason(.serviceWaits, text, since: time)
             explain(.task(task.id), reason, instead: task.value.reason)
             return
         }

@@ -90,8 +90,15 @@ extension MetricsText {
         writer.family(
             "waggle_cluster_tasks",
             .gauge,
-            "Tasks by state.",
+            "Tasks by state; unknown for those that ran on a node that is down.",
             TaskState.observable.map { Sample([("state", $0.name)], manager.tasks[$0] ?? 0) }
+                + [Sample([("state", "unknown")], manager.tasks[nil] ?? 0)]
+        )
+        writer.family(
+            "waggle_cluster_free_addresses",
+            .gauge,
+            "Free IPv4 addresses by network.",
+            manager.networks.map { Sample([("network", $0.name)], $0.free) }
         )
         write(manager.port)
     }

@@ -12,8 +12,9 @@ struct SwarmReading: Sendable {
         /// Managers, and how many of them this one reaches, with itself.
         let count: Int
         let reachable: Int
-        /// The number of tasks in each state.
-        let tasks: [TaskState: Int]
+        /// The number of tasks in each state; under nil, those whose state is unknown.
+        let tasks: [TaskState?: Int]
+        var networks: [NetworkRoom] = []
     }
 
     var manager: Manager?

@@ -27,6 +27,11 @@ extension SwarmService {
         if node.diskProblem != "" { all.append(NodeProblem(.disk, node.diskProblem)) }
         if status.parts != nil { all += await host.networkProblems(isThorough: isThorough) }
         all += membershipProblems(node, status) + status.lasting
+        if let state = status.manager?.state {
+            all += NetworkRoom.all(in: state).compactMap(\.warning).prefix(20).map {
+                NodeProblem(.addresses, $0)
+            }
+        }
         var seen: Set<String> = []
         return all.filter { seen.insert($0.text).inserted }
     }

@@ -23,14 +23,17 @@ extension SwarmService<SwarmHost> {
         reading.brokenPaths = networks?.paths.broken.count ?? 0
         reading.relay = networks?.tasks.relay.flows ?? (0, 0)
         if let manager {
-            let members = manager.members
+            let (members, state) = (manager.members, manager.state)
             reading.manager = SwarmReading.Manager(
                 port: manager.port.counters,
                 status: manager.raft.status,
                 isLeading: manager.isLeading,
                 count: members.count,
                 reachable: members.count(where: \.isReachable),
-                tasks: manager.state.allTasks.reduce(into: [:]) { $0[$1.observed, default: 0] += 1 }
+                tasks: state.allTasks.reduce(into: [:]) {
+                    $0[$1.isLost(in: state) ? nil : $1.observed, default: 0] += 1
+                },
+                networks: NetworkRoom.all(in: state)
             )
         }
         return reading
