@@ -72,6 +72,18 @@ package struct Assignment: Sendable {
         if hasStarted { files.keep(for: tasks) }
     }
 
+    /// Applies what a manager has sent, but keeps the reports that it did not have yet.
+    ///
+    /// Without them a restart would end a task twice.
+    package mutating func apply(keepingReports change: AssignmentChange) {
+        let newer = change.tasks.compactMap { task -> TaskStatusReport? in
+            guard let own = tasks[task.id], own.observed > task.observed else { return nil }
+            return TaskStatusReport(task: task.id, status: own.status)
+        }
+        apply(change)
+        note(newer)
+    }
+
     /// Applies what a manager has sent.
     package mutating func apply(_ change: AssignmentChange) {
         if change.isComplete { self = Assignment(hostLimits: hostLimits) }

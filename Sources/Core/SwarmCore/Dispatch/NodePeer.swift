@@ -2,6 +2,9 @@ import Base
 
 /// What all nodes know of one of them.
 package struct NodePeer: Hashable, Sendable {
+    /// Whether the managers have given up on a node; a leader of an earlier version does not say.
+    package enum Presence: UInt32, Sendable { case unknown, up, down }
+
     /// Its data path address.
     package var address: String
     /// Its hostname; empty if no node has the address any more.
@@ -10,6 +13,7 @@ package struct NodePeer: Hashable, Sendable {
     package var key = ""
     /// The address on the ingress network at which it answers probes; empty for none.
     package var meshAddress = ""
+    package var presence = Presence.unknown
 
     package init(address: String) { self.address = address }
 }
@@ -28,6 +32,7 @@ extension ClusterState {
             guard best[address].map({ $0.rank < rank }) ?? true else { continue }
             var peer = NodePeer(address: address)
             peer.name = node.hostname == "" ? "\(id)" : node.hostname
+            peer.presence = node.status.state == .down ? .down : .up
             if isEncrypting { peer.key = node.description?.wireGuard?.key ?? "" }
             if node.level >= .probes, let own = meshAddress(of: id)?.addresses.first {
                 peer.meshAddress = "\(own.address)"

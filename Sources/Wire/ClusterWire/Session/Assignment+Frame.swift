@@ -163,6 +163,16 @@ extension Assignment {
     }
 }
 
+extension AssignmentChange {
+    /// The change as a node stores it, without secrets, configs and credentials.
+    package var storedBytes: [UInt8] { AssignmentRecord(self, isStored: true).wireBytes }
+
+    /// Reads what `storedBytes` has written.
+    package init(storedBytes: [UInt8]) throws(WireFault) {
+        self = try AssignmentRecord(wireBytes: storedBytes).change(at: storedBytes.indices)
+    }
+}
+
 struct StoredAssignment: WireMessage {
     /// Increases when older versions can no longer read the file.
     static let formatNewest: UInt32 = 1
@@ -250,5 +260,8 @@ extension NodePeer: WireMessage {
         coder.text(2, &key)
         coder.text(3, &name)
         coder.text(4, &meshAddress)
+        var number = presence.rawValue
+        coder.number(5, &number)
+        presence = Presence(rawValue: number) ?? .unknown
     }
 }
