@@ -60,4 +60,45 @@ struct StoredOrdersTests {
         #expect(contents(stored.path + "/statuses")?.isEmpty == true)
         #expect(state() == .failed)
     }
+
+    @Test("the stored changes of a worker that was killed give its task")
+    func killed() throws {
+        let folder = try Folder()
+        defer { folder.remove() }
+        let fixture = Repository.root.appending(path: "fixtures/state/17/cluster").path
+        try FileManager.default.copyItem(atPath: fixture, toPath: folder.file("cluster"))
+        let tasks = StoredOrders(in: SwarmFolder(stateDirectory: folder.path)).orders.assignment?
+            .allTasks
+        #expect(
+            tasks?.map(\.observed) == [.running] && tasks?.first?.status.container?.pid == 11_219
+        )
+    }
+
+    @Test("a change is appended, and no version finds outdated tasks after a crash")
+    func changes() async throws {
+        let folder = try Folder()
+        defer { folder.remove() }
+        let archive = Repository.root.appending(path: "fixtures/state/3/cluster.tar.gz").path
+        try #require(try await run(["tar", "-xzf", archive, "-C", folder.path]).status == 0)
+        let stored = SwarmFolder(stateDirectory: folder.path)
+        func file(_ name: String) -> URL { URL(filePath: "\(stored.path)/\(name)") }
+        func count() -> Int? { StoredOrders(in: stored).orders.assignment?.allTasks.count }
+        let (before, all) = (try Data(contentsOf: file("tasks")), try #require(count()))
+        var tasks = try #require(StoredOrders(in: stored).orders.assignment)
+        var change = AssignmentChange()
+        change.removed = [try #require(tasks.allTasks.first).id]
+        tasks.apply(change)
+        do {
+            var orders = StoredOrders(in: stored)
+            try orders.store([], after: [change], of: tasks)
+        }
+        #expect(try Data(contentsOf: file("tasks.base")) == before && count() == all - 1)
+        #expect(!FileManager.default.fileExists(atPath: file("tasks").path))
+        // An earlier version stores its own tasks, empties the statuses, and deletes tasks on a full disk.
+        try before.write(to: file("tasks"))
+        #expect(count() == all)
+        try Data().write(to: file("statuses"))
+        try FileManager.default.removeItem(at: file("tasks"))
+        #expect(count() == nil)
+    }
 }

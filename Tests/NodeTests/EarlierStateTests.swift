@@ -40,6 +40,20 @@ struct EarlierStateTests {
         }
     }
 
+    @Test("a stored endpoint keeps its wildcard alias")
+    func wildcard() async throws {
+        try await withNode(isUp: false) { node in
+            let log = Repository.root.appending(path: "fixtures/state/17/names.log").path
+            try await require("install", "-Dt", node.stateDirectory, log)
+            try await node.up()
+            #expect(
+                try await node.look("endpoints").list.first?["alias"].list.map(\.text) == [
+                    "*.apps.example.com"
+                ]
+            )
+        }
+    }
+
     @Test("a manager continues the swarm of an earlier release, with its services and identity")
     func swarm() async throws {
         let text = #"{"engine": null, "cluster": {"listen": "127.77.0.2:2377"}}"#

@@ -32,8 +32,8 @@ package struct ActiveNode: ~Copyable {
         case link(NodeSession.Output)
         case storeSwarm(Welcome)
         case storeTasks(Assignment)
-        /// Add the statuses to the stored tasks; the assignment has them already.
-        case storeStatuses([TaskStatusReport], Assignment)
+        /// Add the changes and then the statuses to the stored tasks; the assignment has both.
+        case storeChanges([AssignmentChange], [TaskStatusReport], Assignment)
         /// Store the swarm and the tasks again, and answer with `stored`.
         case storeAll(NodeOrders)
         /// The orders for the following steps and jobs.
@@ -48,10 +48,11 @@ package struct ActiveNode: ~Copyable {
     /// What has changed in this turn.
     private struct Turn {
         var hasSwarm = false
-        var hasTasks = false
+        var changes: [AssignmentChange] = []
         var hasOrders = false
         var work: [Work.Output] = []
 
+        var hasTasks: Bool { !changes.isEmpty }
         var isEmpty: Bool { !hasSwarm && !hasTasks && !hasOrders && work.isEmpty }
     }
 
@@ -283,17 +284,9 @@ package struct ActiveNode: ~Copyable {
 
     private mutating func assign(_ change: AssignmentChange, at now: Moment) {
         var assignment = orders.assignment.take() ?? Assignment()
-        // Reports that managers do not have yet; without them a restart would end a task twice.
-        let newer = change.tasks.compactMap { task -> TaskStatusReport? in
-            guard let own = assignment.tasks[task.id], own.observed > task.observed else {
-                return nil
-            }
-            return TaskStatusReport(task: task.id, status: own.status)
-        }
-        assignment.apply(change)
-        assignment.note(newer)
+        assignment.apply(keepingReports: change)
         orders.assignment = assignment
-        turn.hasTasks = true
+        turn.changes.append(change)
         work?.handle(
             change.isComplete
                 ? .assigned(change.tasks) : .changed(change.tasks, deleted: change.removed),
@@ -316,10 +309,10 @@ package struct ActiveNode: ~Copyable {
         }
         if done.hasSwarm, let swarm = orders.swarm { outputs.append(.storeSwarm(swarm)) }
         if let assignment = orders.assignment {
-            if done.hasTasks {
+            if done.changes.contains(where: \.isComplete) {
                 outputs.append(.storeTasks(assignment))
-            } else if let report {
-                outputs.append(.storeStatuses(report.statuses, assignment))
+            } else if done.hasTasks || report != nil {
+                outputs.append(.storeChanges(done.changes, report?.statuses ?? [], assignment))
             }
         }
         let hasOrders = done.hasSwarm || done.hasTasks || done.hasOrders

@@ -87,3 +87,16 @@ package enum DurableFile {
         }
     }
 }
+
+extension DurableFile {
+    /// Gives a file another name in its directory, in place of any file with that name.
+    package static func changeName(
+        _ old: String,
+        to new: String,
+        in directory: String
+    ) throws(SystemError) {
+        let path = "\(directory)/\(old)"
+        if unsafe rename(path, "\(directory)/\(new)") != 0 { throw .last("rename \(path)") }
+        try syncDirectory(directory)
+    }
+}

@@ -102,8 +102,9 @@ extension SwarmWorld {
         case .link(let output): perform(output, daemon, place)
         case .storeSwarm(let swarm): store(on: machine, hasTasks: false) { $0.swarm = swarm }
         case .storeTasks(let tasks): store(on: machine, hasTasks: true) { $0.assignment = tasks }
-        case .storeStatuses(let statuses, let tasks):
-            store(on: machine, hasTasks: false) { stored in
+        case .storeChanges(let changes, let statuses, let tasks):
+            store(on: machine, hasTasks: !changes.isEmpty) { stored in
+                for change in changes { stored.assignment?.apply(keepingReports: change) }
                 if stored.assignment == nil { stored.assignment = tasks }
                 stored.assignment?.note(statuses)
             }

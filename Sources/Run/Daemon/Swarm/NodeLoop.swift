@@ -163,7 +163,8 @@ struct NodeLoop: ~Copyable {
             }
         case .storeSwarm(let swarm): store { try $0?.store(swarm) }
         case .storeTasks(let tasks): store { try $0?.store(tasks) }
-        case .storeStatuses(let statuses, let tasks): store { try $0?.store(statuses, of: tasks) }
+        case .storeChanges(let changes, let statuses, let tasks):
+            store { try $0?.store(statuses, after: changes, of: tasks) }
         case .storeAll(let orders):
             store(isComplete: true) { stored in
                 if let swarm = orders.swarm { try stored?.store(swarm) }
