@@ -52,7 +52,7 @@ struct SwarmGossipTests {
             try await two.gossip.setOwnPeer("b", on: SwarmMember.network, peer(3, of: two))
             #expect(await hears(one, [peer(3, of: two)]))
             #expect(await hears(two, [peer(2, of: one)]))
-            #expect(three.gossip.board.value == [:])
+            #expect(three.peers.value == [:])
 
             // The first name on a network that the node is on for its containers.
             try await one.add("web", at: 2)
@@ -80,7 +80,9 @@ struct SwarmGossipTests {
         try await withSwarmMembers(3) { members in
             let (one, two, three) = (members[0], members[1], members[2])
             let board = Watched<Backends>([:])
-            try await one.loop.perform { $0.followBackends(kept: [], board.publish) }
+            try await one.loop.perform {
+                $0.followBackends(kept: [], peers: one.peers.publish, backends: board.publish)
+            }
             try await one.enter(swarmKeys(), followed: ["shop"])
             try await two.enter(swarmKeys(), seeds: [one])
             try await three.enter(swarmKeys(), seeds: [one])
@@ -168,7 +170,7 @@ struct SwarmGossipTests {
                 await one.gossip.service?.reading()?.counts.tables?.networks.first?.isSynced == true
             }
             #expect(isAlone && board.value[Self.id]?.basis == .unknown)
-            #expect(one.gossip.board.value[Self.id] == nil)
+            #expect(one.peers.value[Self.id] == nil)
 
             try await two.enter(swarmKeys(), seeds: [one])
             try await two.add("web2", at: 3, behind: 100)
@@ -327,14 +329,14 @@ struct SwarmGossipTests {
 
     /// The first addresses that a node knows on the network.
     private func first(_ member: SwarmMember) async -> [PeerRecord]? {
-        for await peers in member.gossip.peers() { if let known = peers[Self.id] { return known } }
+        for await peers in member.peers.values() { if let known = peers[Self.id] { return known } }
         return nil
     }
 
     /// Waits until a node knows these containers on the network; nil: it is not on it.
     private func hears(_ member: SwarmMember, _ peers: [PeerRecord]?) async -> Bool {
         await eventually {
-            member.gossip.board.value[Self.id].map { Set($0) } == peers.map { Set($0) }
+            member.peers.value[Self.id].map { Set($0) } == peers.map { Set($0) }
         }
     }
 }

@@ -21,6 +21,7 @@ final class SwarmMember: Sendable {
     let port: UInt16
     let gossip: GossipControl
     let loop: ControlLoop
+    let peers = Watched<Peers>([:])
     private let folder: Folder
 
     fileprivate init(_ host: UInt8, port: UInt16) async throws {
@@ -37,6 +38,7 @@ final class SwarmMember: Sendable {
             try ControlState.start(settings, inherited: [], logger: logger)
         }
         gossip = GossipControl(loop: loop, logger: logger)
+        try await loop.perform { [peers] in $0.gossip.readers.peers = peers.publish }
         try await gossip.begin()
     }
 
@@ -59,7 +61,11 @@ final class SwarmMember: Sendable {
         let board = Watched<Backends>([:])
         try await loop.perform { state in
             state.endGossip()
-            state.followBackends(kept: [Self.network], board.publish)
+            state.followBackends(
+                kept: [Self.network],
+                peers: self.peers.publish,
+                backends: board.publish
+            )
         }
         var swarm = swarm(swarmKeys())
         swarm.seeds = seeds

@@ -52,7 +52,7 @@ struct PortLimitTests {
         }
 
         private mutating func check() throws {
-            let balance = try #require(NodePlan(assignment, [:], after: [:]).balance)
+            let balance = NodeBackends(assignment, [:], after: [:])
             (tables.ports, tables.limits) = (balance.ports, balance.limits)
             tables.gateway = CIDR("172.18.0.0/16").flatMap { GatewayBridge(subnet: $0, mtu: 1500) }
             if tables.containers.isEmpty {

@@ -44,11 +44,11 @@ struct NetworkUpkeepTests {
         bench.finish(jobs)
         bench.handle(backends(.table))
         jobs = bench.jobs()
-        guard case .update(let plan)? = jobs.first, jobs.count == 1 else {
+        guard case .steer(let plan)? = jobs.first, jobs.count == 1 else {
             Issue.record("\(jobs)")
             return
         }
-        #expect(plan.balance?.unknown.map { "\($0)" } == ["slow"])
+        #expect(plan.unknown.map { "\($0)" } == ["slow"])
         bench.finish(jobs)
         #expect(bench.jobs() == [.admit(task)])
     }
@@ -75,5 +75,51 @@ struct NetworkUpkeepTests {
             #expect(jobs == (isRepaired ? [.repair(isWhole: true)] : []))
             bench.finish(jobs)
         }
+    }
+
+    @Test("backends pass a slow update, and count only once they are in effect")
+    func lagging() throws {
+        var bench = Bench()
+        let task = try #require(TaskID("task"))
+        bench.upkeep.noteOrders()
+        #expect(bench.jobs().count == 1)
+        bench.handle(backends(.table))
+        bench.handle(.starting(task, networks: ["shop"]))
+        let jobs = bench.jobs()
+        bench.handle(.problems([], lagging: [try #require(OverlayID("shop"))]))
+        bench.finish(jobs)
+        #expect(jobs.count == 1 && bench.jobs() == [])
+        bench.handle(.problems([], lagging: []))
+        #expect(bench.jobs() == [.admit(task)])
+    }
+
+    @Test("a silent node is spared until it is down, or for two minutes if nobody can say")
+    func silence() throws {
+        var silent = SilentNodes()
+        func isSpared(
+            _ presence: NodePeer.Presence,
+            _ seconds: UInt64,
+            hasLeader: Bool = true
+        ) -> Bool {
+            var (peer, change, assignment) = (
+                NodePeer(address: "192.0.2.2"), AssignmentChange(), Assignment()
+            )
+            (peer.name, peer.presence) = ("b", presence)
+            change.peers = [peer]
+            assignment.apply(change)
+            let now = Moment.zero.advanced(milliseconds: 1_000 * seconds)
+            _ = silent.note(hasLeader: hasLeader, at: now)
+            return !silent.spared(in: assignment, at: now).isEmpty
+        }
+        let peer = try #require(
+            OverlayPeer(address: IPv4Address(10, 0, 0, 3), node: IPv4Address(192, 0, 2, 2))
+        )
+        silent.note([.mesh: [peer]])
+        #expect(isSpared(.up, 0) && !isSpared(.up, 10))
+        silent.note([:])
+        #expect(isSpared(.up, 100) && isSpared(.unknown, 219) && !isSpared(.unknown, 220))
+        #expect(isSpared(.up, 1_000) && isSpared(.up, 1_000, hasLeader: false))
+        #expect(isSpared(.up, 1_119, hasLeader: false) && !isSpared(.up, 1_120, hasLeader: false))
+        #expect(!isSpared(.down, 1_121))
     }
 }

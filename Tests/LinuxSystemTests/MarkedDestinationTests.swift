@@ -18,7 +18,7 @@ struct MarkedDestinationTests {
         try NetworkNamespace.inside(path: space.path) { () throws(SystemError) in
             let socket = try NetlinkSocket()
             do throws(NetlinkRefusal) {
-                try socket.keepReplyPath(device: "eth0", table: "answers")
+                try socket.changeFilter { $0.keepReplyPath(device: "eth0", table: "answers") }
             } catch {
                 throw error.error
             }

@@ -1,35 +1,21 @@
+import Testing
 import Base
 import Overlay
 
 extension ModelKernel {
     /// The packet filter of a container or of the mesh.
     struct Filter: Equatable {
-        var role: Balance.Role
-        var capacity: Int
-        var services: Maps<IPv4Address>
-        var ports: Maps<NodePort>
-        /// Whether another program has changed something.
-        var isForeign = false
-        /// What the maps say; nil if a number has no backend, or a backend no number.
-        var balance: Balance?
+        var role: FilterRole
+        var services = Maps<IPv4Address>()
+        var ports = Maps<NodePort>()
+        /// Whether the maps were read since anything else has touched them.
+        var isRead = false
 
-        init(_ balance: Balance) throws(Refusal) {
-            role = balance.role
-            capacity = balance.capacity
-            services = Maps()
-            ports = Maps()
-            try change(BalanceChange(from: Balance(), to: balance))
-        }
-
-        mutating func change(_ change: BalanceChange) throws(Refusal) {
-            try check(!isForeign, "another program changed the filter")
-            try services.change(change.services, capacity)
-            try ports.change(change.ports, capacity)
-            balance = services.current.flatMap { services in
-                ports.current.map {
-                    Balance(role, services: services, ports: $0, capacity: capacity)
-                }
+        func balance() throws(Refusal) -> Balance {
+            guard let services = services.current, let ports = ports.current else {
+                throw Refusal(description: "a number has no backend, or a backend no number")
             }
+            return Balance(networks: [services], ports: ports)
         }
     }
 
@@ -38,7 +24,7 @@ extension ModelKernel {
         private var backends: Set<MapChange<Service>.Backend> = []
         private(set) var choices: Set<MapChange<Service>.Choice> = []
 
-        mutating func change(_ change: MapChange<Service>, _ capacity: Int) throws(Refusal) {
+        mutating func change(_ change: MapChange<Service>) throws(Refusal) {
             for choice in change.removedChoices {
                 try check(choices.remove(choice) != nil, "no \(choice)")
             }
@@ -54,7 +40,6 @@ extension ModelKernel {
             }
             for new in change.addedChoices {
                 try check(!choices.contains { $0.service == new.service }, "\(new) exists")
-                try check(new.count <= capacity, "no rule for \(new)")
                 choices.insert(new)
             }
         }
@@ -70,6 +55,53 @@ extension ModelKernel {
             return isRight ? services : nil
         }
     }
+}
+
+extension ModelKernel: SteeredKernel {
+    func senders() -> Set<IPv4Address>? { rules[.tunnels] == nil ? nil : accepted }
+
+    mutating func changeSenders(adding: [IPv4Address], removing: [IPv4Address]) throws {
+        try check(senders()?.isSuperset(of: removing) == true, "no such senders")
+        accepted = accepted.union(adding).subtracting(removing)
+    }
+
+    func rows(of tunnels: [String], in network: OverlayID) -> [String: TunnelRows] {
+        (spaces[.network(network)]?.shown ?? [:])
+            .filter { tunnels.contains($0) && $1.isUp && $1.bridge != nil }.mapValues(\.rows)
+    }
+
+    mutating func change(_ rows: [RowChange], of tunnel: String, in network: OverlayID) throws {
+        try change(End(place: .network(network), name: tunnel)) { device throws(Refusal) in
+            try check(device.bridge != nil, "\(tunnel) is in no bridge")
+            for row in rows {
+                switch row {
+                case .node(let node, let hardware): device.rows.nodes[hardware] = node
+                case .neighbour(let address, let hardware):
+                    device.rows.neighbours[address] = hardware
+                }
+            }
+        }
+    }
+
+    mutating func balance(in path: NamespacePath) throws -> Balance? {
+        spaces[.container(path)]?.filter?.isRead = true
+        return try spaces[.container(path)]?.filter?.balance()
+    }
+
+    mutating func change(
+        _ change: BalanceChange,
+        to new: Balance,
+        in path: NamespacePath
+    ) throws -> Bool {
+        guard var filter = spaces[.container(path)]?.filter, filter.isRead else { return false }
+        try filter.services.change(change.services)
+        try filter.ports.change(change.ports)
+        #expect(try filter.balance() == Balance(networks: [new.services], ports: new.ports))
+        spaces[.container(path)]?.filter = filter
+        return true
+    }
+
+    func sweep(_ sweep: Sweep, in path: NamespacePath) {}
 }
 
 /// Refuses with the complaint unless the condition holds.

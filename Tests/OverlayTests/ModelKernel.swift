@@ -43,8 +43,10 @@ struct ModelKernel: Equatable {
         var settings: [String: String] = [:]
     }
 
-    private(set) var spaces: [OverlayPlace: Space] = [.node: Space()]
+    var spaces: [OverlayPlace: Space] = [.node: Space()]
     private(set) var rules: [NodeRules.Table: ShownRules] = [:]
+    /// The nodes in the rules for tunnels.
+    var accepted: Set<IPv4Address> = []
     var forwardFilter: ForwardFilter?
 
     /// What the data plane reads.
@@ -59,7 +61,7 @@ struct ModelKernel: Equatable {
             case .node: break
             case .network(let id): view.networks[id] = shown(place)
             case .container(let path):
-                if space.filter?.isForeign == false { view.balances[path] = space.filter?.balance }
+                view.filters[path] = space.filter?.role
             }
         }
         return view
@@ -91,7 +93,7 @@ struct ModelKernel: Equatable {
         guard let end = ends.randomElement(using: &generator) else { return }
         let isInside = if case .container = end.place { true } else { false }
         if isInside, generator.below(2) == 0 {
-            spaces[end.place]?.filter?.isForeign = true
+            spaces[end.place]?.filter?.services = Maps()
             return
         }
         switch isInside ? 5 : generator.below(6) {
@@ -155,17 +157,6 @@ struct ModelKernel: Equatable {
             }
             let device = NetworkDevice(kind: .tunnel, mtu: end.payload)
             try add(name, Device(shown: device, end: end), .network(network))
-        case .setNode(let node, let hardware, let tunnel):
-            try change(End(place: place, name: tunnel)) { device throws(Refusal) in
-                try check(device.bridge != nil, "\(tunnel) is in no bridge")
-                device.rows.nodes[hardware] = node
-            }
-        case .setNeighbour(let address, let hardware, let tunnel):
-            try change(End(place: place, name: tunnel)) { device throws(Refusal) in
-                let isThere = device.rows.neighbours[address] != nil
-                try check(hardware != nil || isThere, "no neighbour \(address)")
-                device.rows.neighbours[address] = hardware
-            }
         case .stopLearning(let port):
             let isPort = spaces[place]?.devices[port]?.shown.bridge != nil
             try check(isPort, "\(port) is in no bridge")
@@ -213,10 +204,10 @@ struct ModelKernel: Equatable {
         case .removeRules(let table):
             try check(rules[table] != nil, "no rules")
             rules[table] = nil
-        case .loadBalance(let balance): spaces[place]?.filter = try Filter(balance)
-        case .changeBalance(let change, _):
-            guard var filter = spaces[place]?.filter else { throw Refusal(description: "no rules") }
-            try filter.change(change)
+            if table == .tunnels { accepted = [] }
+        case .loadFilter(let role):
+            var filter = spaces[place]?.filter ?? Filter(role: role)
+            (filter.role, filter.isRead) = (role, false)
             spaces[place]?.filter = filter
         case .addForwardRule(let rule, let number):
             let count = forwardFilter?.rules[rule.chain]?.count ?? -1
@@ -227,7 +218,7 @@ struct ModelKernel: Equatable {
                 throw Refusal(description: "no rule \(rule)")
             }
             forwardFilter?.rules[rule.chain]?.remove(at: place)
-        case .removeEarlierAnswerRule, .wait: break
+        case .wait: break
         case .addWireGuard, .setWireGuard, .addDefaultRoute:
             throw Refusal(description: "the model has no WireGuard")
         case .setFirewallZone: throw Refusal(description: "firewalld is not running")
@@ -263,7 +254,7 @@ struct ModelKernel: Equatable {
         spaces[place]?.routes.insert(route)
     }
 
-    private mutating func change(
+    mutating func change(
         _ end: End,
         _ body: (inout NetworkDevice) throws(Refusal) -> Void
     ) throws(Refusal) {

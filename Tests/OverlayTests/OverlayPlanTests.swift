@@ -9,14 +9,10 @@ struct OverlayPlanTests {
     static func run(
         _ kernel: inout ModelKernel,
         _ tables: OverlayTables,
-        operationsMax: Int = .max,
-        isBalancing: Bool = false
+        operationsMax: Int = .max
     ) throws {
         var predicted = kernel.view
-        let plan =
-            isBalancing
-            ? OverlayPlan(balancing: tables, from: predicted)
-            : OverlayPlan(from: predicted, to: tables)
+        let plan = OverlayPlan(from: predicted, to: tables)
         for operation in plan.steps.flatMap(\.operations).prefix(operationsMax) {
             do {
                 try kernel.apply(operation)
@@ -30,12 +26,14 @@ struct OverlayPlanTests {
             // Dictionaries with the same storage are compared at once.
             predicted = view
         }
+        var steering = Steering()
+        #expect(steering.run(tables, SteeringNews(), &kernel).problems == [])
     }
 
     /// What has to be equal however a state was reached.
     ///
-    /// Containers keep their settings and rules when they lose their legs, also rules that another
-    /// program has changed, and the node goes on forwarding.
+    /// Containers keep their settings and rules when they lose their legs, and
+    /// the node goes on forwarding.
     private static func essence(_ kernel: ModelKernel) -> [OverlayPlace: ModelKernel.Space] {
         var spaces = kernel.spaces
         for (place, shown) in kernel.spaces {
@@ -45,7 +43,6 @@ struct OverlayPlanTests {
                 space.settings = [:]
                 space.filter = nil
             }
-            if space.filter?.isForeign ?? false { space.filter = nil }
             space.settings = space.settings.filter { !$0.key.hasSuffix("rp_filter") }
             if space.filter?.role ?? .container() == .container() {
                 // Ways to the mesh that no packet takes any more.
@@ -59,13 +56,9 @@ struct OverlayPlanTests {
             space.answerRules = space.answerRules.filter { rule in
                 switch rule {
                 case .exceptOwn(let address): own.contains { $0.address == address }
-                case .marked(let subnet): own.contains { $0.subnet == subnet }
-                case .notFrom, .unrouted: true
+                case .notFrom: true
                 }
             }
-            // Rules for more backends than needed do nothing.
-            space.filter?.capacity = 0
-            space.filter?.balance = nil
             spaces[place] = space
         }
         return spaces
@@ -108,7 +101,7 @@ struct OverlayPlanTests {
                         count: Int(world.generator.below(20))
                     )
                 }
-                try Self.run(&kernel, tables, isBalancing: true)
+                try Self.run(&kernel, tables)
             }
             #expect(OverlayPlan(from: kernel.view, to: tables).steps == [])
 
@@ -126,7 +119,7 @@ struct OverlayPlanTests {
                 ended.end(place)
             }
             #expect(Self.essence(ended) == Self.essence(fresh))
-            #expect(kernel.rules == fresh.rules)
+            #expect(kernel.rules == fresh.rules && kernel.accepted == fresh.accepted)
             #expect(kernel.forwardFilter == fresh.forwardFilter)
         }
         try Self.run(&kernel, OverlayTables())

@@ -58,7 +58,7 @@ struct PathWatchTests {
     func avoided(broken: Int, left: Int) throws {
         var (all, tables) = try probes(5)
         all.removeLast(5 - broken)
-        tables.avoided = tables.addresses(behind: Set(all.map(\.path)))
+        tables.cautions.avoided = tables.addresses(behind: Set(all.map(\.path)))
         let mesh = try #require(tables.mesh)
         let leg = ContainerLeg(
             network: mesh.network.id,
@@ -71,12 +71,13 @@ struct PathWatchTests {
                 legs: [leg]
             )
         ]
-        let actions = OverlayPlan(balancing: tables, from: KernelView()).steps.flatMap(\.operations)
-            .map(\.action)
-        var counts: [Int] = []
-        for case .loadBalance(let balance) in actions {
-            counts += balance.services.values.map(\.count)
+        var (kernel, steering) = (ModelKernel(), Steering())
+        kernel.start(tables.containers[0])
+        for step in OverlayPlan(filtering: tables, from: KernelView()).steps {
+            for operation in step.operations { try kernel.apply(operation) }
         }
+        _ = steering.run(tables, SteeringNews(), &kernel)
+        let counts = try kernel.balance(in: NamespacePath(pid: 7))?.services.values.map(\.count)
         #expect(counts == [left])
     }
 }

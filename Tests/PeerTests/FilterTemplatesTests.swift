@@ -7,30 +7,33 @@ struct FilterTemplatesTests {
     @Test("a table that is copied to another namespace equals the one that nft loads")
     func copiedRules() async throws {
         let templates = FilterTemplates(table: "t")
-        func listing(port: UInt16, isCopied: Bool) async throws -> String {
-            let rules = """
-                table ip t {
-                  map m { type ipv4_addr : verdict; size 9; }
-                  chain c { type nat hook output priority -100; ip daddr vmap @m; meta l4proto { tcp, udp } th dport \(port) reject; }
-                }
+        @Sendable func rules(port: UInt16, size: Int) -> String {
+            """
+            map m { type ipv4_addr : verdict; size \(size); }
+            chain c { type nat hook output priority -100; ip daddr vmap @m; meta l4proto { tcp, udp } th dport \(port) reject; }
 
-                """
-            return try await withNamespace { space in
-                try NetworkNamespace.inside(path: "/run/netns/\(space.name)") { () -> String in
-                    func load() { try? Program.run("nft", ["-f", "-"], input: rules) }
-                    if isCopied {
-                        templates.load("", port: port) { if port == 40_000 { load() } }
-                    } else {
-                        load()
-                    }
-                    return (try? Program.output(of: "nft", ["list", "ruleset"], input: "")) ?? ""
+            """
+        }
+        func listing(_ load: @escaping @Sendable () throws -> Void) throws -> String {
+            try NetworkNamespace.insideNew {
+                Result {
+                    try load()
+                    return try Program.output(of: "nft", ["list", "ruleset"], input: "")
+                }
+            }.get()
+        }
+        let copied = try listing {
+            let template = try templates.template(of: rules(port: FilterTemplate.anyPort, size: 9))
+            for port: UInt16 in [7, 40_001] {
+                try NetlinkSocket().changeFilter {
+                    template.put(port: port, sizes: ["m": 99], in: &$0)
                 }
             }
         }
-        #expect(try await listing(port: 40_000, isCopied: true).contains("40000"))
-        #expect(
-            try await listing(port: 40_001, isCopied: true)
-                == listing(port: 40_001, isCopied: false)
-        )
+        let loaded = try listing {
+            let text = "table ip t {\n\(rules(port: 40_001, size: 99))}\n"
+            try Program.run("nft", ["-f", "-"], input: text)
+        }
+        #expect(copied == loaded && copied.contains("40001"))
     }
 }

@@ -87,7 +87,7 @@ enum AddressCost {
         }
         let problems =
             await plane.replace(networks: [network], containers: containers)
-            + (plane.setServices([id: [service: [server]]]) ?? [])
+            + (plane.setServices([id: [service: [server]]]))
         if let problem = problems.first { throw problem }
         return plane
     }

@@ -52,21 +52,22 @@ enum OverlayBenchmarks {
             var loads: [Duration] = []
             var changes: [Duration] = []
             for _ in 0..<5 {
-                problems += await plane.setServices([id: [:]]) ?? []
+                problems += await plane.setServices([id: [:]])
                 loads.append(
-                    try await time { problems += await plane.setServices([id: services]) ?? [] }
+                    try await time { problems += await plane.setServices([id: services]) }
                 )
             }
             for round in 0..<200 {
                 let all = backends(16)
                 services[IPv4Address(10, 0, 64, 0)] = round % 2 == 0 ? Array(all.dropLast()) : all
                 let named = [id: services]
-                changes.append(try await time { problems += await plane.setServices(named) ?? [] })
+                changes.append(try await time { await plane.steer { $0.services = named } })
             }
             let whole = "\(count) services x 16 backends, \(suffix)"
             report(whole, loads, boxes.count, goal: count == 1_000 ? "<= 50" : "")
             report("  a backend added or removed", changes, boxes.count, goal: goal)
         }
+        problems += plane.allProblems
         try await plane.removeAll()
         if let problem = problems.first { throw problem }
     }

@@ -248,6 +248,7 @@ package struct ActiveNode: ~Copyable {
         for task in network.confirmations(at: now) { session.handle(.confirm(task), at: now) }
         while let output = session.next() { take(output, at: now) }
         while let output = work?.next() { turn.work.append(output) }
+        network.note(hasLeader: session.isOpen, at: now)
         if !session.isOpen { unlistedSince = nil }
     }
 

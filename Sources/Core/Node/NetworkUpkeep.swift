@@ -5,7 +5,7 @@ package import SwarmCore
 
 /// Keeps the node's gossip and its networks in the kernel as its orders say.
 ///
-/// Gossip, updates and repairs each have one job at a time, so a slow repair delays no backend.
+/// Gossip, backends, updates and repairs each have one job at a time, so nothing delays a backend.
 package struct NetworkUpkeep: Sendable {
     package enum Job: Hashable, Sendable {
         /// Take part in the swarm's gossip, or change its keys, seeds and networks.
@@ -15,6 +15,7 @@ package struct NetworkUpkeep: Sendable {
         case leaveGossip
         /// Make the gateway bridge and adopt the running containers; tasks wait for that.
         case prepare
+        case steer(NodeBackends)
         case update(NodePlan)
         /// Undo what other programs changed, in all namespaces or only in the node's.
         case repair(isWhole: Bool)
@@ -26,10 +27,12 @@ package struct NetworkUpkeep: Sendable {
         /// What does not work after a job, or why it has failed.
         case ended(Job, Result<[OverlayProblem]?, NodeFault>)
         case backends(Backends)
+        /// The containers of other nodes, for the networks whose tables have arrived.
+        case peers([OverlayID: [OverlayPeer]])
         /// A container waits for the services of the networks with these ids; `admit` follows.
         case starting(TaskID, networks: [String])
-        /// What does not work after a change from elsewhere, such as of other nodes' containers.
-        case problems([OverlayProblem])
+        /// What does not work now, and the networks whose backends are not in effect.
+        case problems([OverlayProblem], lagging: Set<OverlayID>)
         /// The kernel says that a program has changed the node's firewall.
         case hostChanged
         /// The configuration was reloaded.
@@ -74,15 +77,31 @@ package struct NetworkUpkeep: Sendable {
         var hasLeft = false
     }
 
+    /// The peers and backends on their way to the kernel.
+    private struct Steered {
+        var peers: [OverlayID: [OverlayPeer]] = [:]
+        var silent = SilentNodes()
+        var new: Backends?
+        /// Those of the last job that began.
+        var known: Backends?
+        /// Those of the last job that ended.
+        var ended: Backends?
+        var lagging: Set<OverlayID> = []
+
+        /// What the kernel has for certain.
+        var applied: Backends? {
+            lagging.sorted().reduce(into: ended) { $0?["\($1)"] = NetworkBackends(basis: .unknown) }
+        }
+    }
+
     private let member: Member?
     private let runsTasks: Bool
-    private var lanes = (gossip: Lane(), update: Lane(), repair: Lane())
+    private var lanes = (gossip: Lane(), steer: Lane(), update: Lane(), repair: Lane())
     private var told = Told()
     private var isReady = false
     /// The MTU of the interface for tunnels at the last look; nil before the first one.
     private var tunnelMTU: Int??
-    /// The newest backends, those of the last update that began, and of the last one that ended.
-    private var backends: (new: Backends?, known: Backends?, applied: Backends?) = (nil, nil, nil)
+    private var backends = Steered()
     /// Tasks that wait for this node's confirmation, and since when.
     private var leaving: [(task: LeavingTask, since: Moment)] = []
     private var starting = StartingContainers()
@@ -105,12 +124,23 @@ package struct NetworkUpkeep: Sendable {
     var isSettled: Bool { !runsTasks || isReady || lanes.update.fault != nil }
 
     var nextWake: Moment {
-        min(lanes.gossip.nextWake, lanes.update.nextWake, lanes.repair.nextWake, starting.nextWake)
+        min(
+            lanes.gossip.nextWake,
+            lanes.steer.nextWake,
+            lanes.update.nextWake,
+            lanes.repair.nextWake,
+            starting.nextWake
+        )
     }
 
     mutating func noteOrders() {
         lanes.gossip.wake()
+        lanes.steer.wake()
         lanes.update.wake()
+    }
+
+    mutating func note(hasLeader: Bool, at now: Moment) {
+        if backends.silent.note(hasLeader: hasLeader, at: now), isReady { lanes.steer.wake() }
     }
 
     /// The container engine has started, and has written its firewall anew.
@@ -136,14 +166,18 @@ package struct NetworkUpkeep: Sendable {
             lanes.gossip.isBusy = true
             jobs.append(job)
         }
+        if lanes.steer.takeTurn(at: now), isReady, let assignment = orders.assignment,
+            let new = backends.new
+        {
+            var job = NodeBackends(assignment, new, after: backends.known ?? [:])
+            (job.peers, backends.known) = (backends.peers, new)
+            job.spared = backends.silent.spared(in: assignment, at: now)
+            lanes.steer = Lane(isBusy: true, due: backends.silent.nextReview)
+            jobs.append(.steer(job))
+        }
         if lanes.update.takeTurn(at: now), runsTasks, let assignment = orders.assignment {
             lanes.update.isBusy = true
-            jobs.append(
-                isReady
-                    ? .update(NodePlan(assignment, backends.new, after: backends.known ?? [:]))
-                    : .prepare
-            )
-            if isReady, let new = backends.new { backends.known = new }
+            jobs.append(isReady ? .update(NodePlan(assignment)) : .prepare)
         }
         if lanes.repair.takeTurn(at: now), let job = repairJob(at: now) {
             lanes.repair.isBusy = true
@@ -187,10 +221,17 @@ package struct NetworkUpkeep: Sendable {
         switch input {
         case .ended(let job, .success(let found)): return succeed(job, at: now) + note(found)
         case .ended(let job, .failure(let fault)): return fail(job, fault, at: now)
-        case .problems(let found): return note(found)
+        case .problems(let found, let lagging):
+            backends.lagging = lagging
+            // A failure before that is the failure of `prepare`.
+            if isReady { return note(found) }
+        case .peers(let new):
+            backends.peers = new
+            backends.silent.note(new)
+            lanes.steer.wake()
         case .backends(let new):
             backends.new = new
-            lanes.update.wake()
+            lanes.steer.wake()
         case .starting(let task, let networks): starting.add(task, on: networks, at: now)
         case .reloaded: lanes.update.wake()
         case .hostChanged:
@@ -209,10 +250,11 @@ package struct NetworkUpkeep: Sendable {
         case .prepare:
             let hadFailed = lanes.update.fault != nil
             (isReady, repairs.whole, lanes.update, lanes.repair) = (true, now, free, free)
+            lanes.steer = free
             if hadFailed { return [NodeLog(.info, "container networking is set up")] }
-        case .update:
-            (lanes.update.isBusy, lanes.update.fault) = (false, nil)
-            backends.applied = backends.known
+        case .steer:
+            (lanes.steer.isBusy, backends.ended, hasNewProblems) = (false, backends.known, true)
+        case .update: (lanes.update.isBusy, lanes.update.fault) = (false, nil)
         case .repair:
             repairs.notBefore = now.advanced(milliseconds: Rules.hostPause)
             lanes.repair = free
@@ -232,7 +274,8 @@ package struct NetworkUpkeep: Sendable {
             defer { lanes.update = failed }
             let text = "cannot set up container networking; trying again"
             return lanes.update.fault == fault ? [] : [NodeLog(.error, text, why: "\(fault)")]
-        // The next change of the backends must not wait.
+        // The next change must not wait.
+        case .steer: lanes.steer = Lane(due: min(lanes.steer.due, failed.due))
         case .update: lanes.update = Lane(due: min(lanes.update.due, failed.due))
         case .repair: lanes.repair = Lane(due: failed.due)
         case .admit: return []

@@ -24,10 +24,6 @@ extension KernelView {
             }
         case .addWireGuard(let name, let mtu):
             change(.network(.wireGuard)) { $0[name] = NetworkDevice(kind: .other, mtu: mtu) }
-        case .setNode(let node, let hardware, let tunnel):
-            change(place) { $0[tunnel]?.rows.nodes[hardware] = node }
-        case .setNeighbour(let address, let hardware, let tunnel):
-            change(place) { $0[tunnel]?.rows.neighbours[address] = hardware }
         case .addAddress(let address, let name):
             change(place) { devices in
                 let addresses = devices[name]?.addresses ?? []
@@ -35,7 +31,7 @@ extension KernelView {
             }
         case .raise(let name): change(place) { $0[name]?.isUp = true }
         case .addRoute, .reflect, .stopLearning, .setAnswerRoute, .addAnswerRule,
-            .removeEarlierAnswerRule, .setWireGuard, .addDefaultRoute, .wait:
+            .setWireGuard, .addDefaultRoute, .wait:
             break
         case .join(let port, let bridge):
             change(place) { devices in
@@ -50,7 +46,7 @@ extension KernelView {
             }
         case .remove(let name):
             change(place) { devices in
-                devices[name] = nil
+                guard devices.removeValue(forKey: name)?.kind == .bridge else { return }
                 devices = devices.mapValues { device in
                     guard device.bridge == name else { return device }
                     var device = device
@@ -61,8 +57,8 @@ extension KernelView {
             }
         case .loadRules(let new): rules[new.table] = .loaded(new)
         case .removeRules(let table): rules[table] = nil
-        case .loadBalance(let balance), .changeBalance(_, let balance):
-            if case .container(let path) = place { balances[path] = balance }
+        case .loadFilter(let role):
+            if case .container(let path) = place { filters[path] = role }
         case .addForwardRule(let rule, let number):
             forwardFilter?.rules[rule.chain]?.insert(rule.text, at: number - 1)
         case .removeForwardRule(let rule):
@@ -80,10 +76,7 @@ extension KernelView {
     ) {
         switch place {
         case .node: body(&node)
-        case .network(let id):
-            var devices = networks[id] ?? [:]
-            body(&devices)
-            networks[id] = devices
+        case .network(let id): body(&networks[id, default: [:]])
         case .container: break
         }
     }

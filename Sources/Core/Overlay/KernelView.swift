@@ -13,8 +13,8 @@ package struct KernelView: Hashable, Sendable {
     /// Names of namespaces that lead nowhere, which an interrupted `ip netns add` leaves behind.
     package var brokenNamespaces: Set<OverlayID>
     package var rules: [NodeRules.Table: ShownRules]
-    /// The containers whose packet filter is as this process loaded it.
-    package var balances: [NamespacePath: Balance] = [:]
+    /// The containers whose packet filter this process has loaded.
+    package var filters: [NamespacePath: FilterRole] = [:]
     /// Nil without iptables.
     package var forwardFilter: ForwardFilter?
     /// Why iptables cannot be read, although it is installed.
@@ -55,6 +55,11 @@ package struct KernelView: Hashable, Sendable {
                 guard case .loaded? = earlier.rules[table] else { return false }
                 return rules[table] != earlier.rules[table]
             }
+    }
+
+    /// The rows of each network's tunnels.
+    package var rows: [OverlayID: [String: TunnelRows]] {
+        networks.mapValues { $0.filter { $0.value.kind == .tunnel }.mapValues(\.rows) }
     }
 
     func device(_ name: String, in place: OverlayPlace) -> NetworkDevice? {

@@ -47,10 +47,6 @@ package enum OverlayAction: Hashable, Sendable {
     case addDefaultRoute(interface: String)
     /// Delays the operations that follow it.
     case wait(milliseconds: Int32)
-    /// Sets the node behind a tunnel that has a hardware address; nil removes it.
-    case setNode(IPv4Address?, of: HardwareAddress, tunnel: String)
-    /// Sets what containers hear that ask for an address's hardware address; nil removes it.
-    case setNeighbour(IPv4Address, HardwareAddress?, tunnel: String)
     case addAddress(InterfaceIP, interface: String)
     case raise(String)
     /// Adds a route; nil is the default route.
@@ -59,8 +55,6 @@ package enum OverlayAction: Hashable, Sendable {
     case setAnswerRoute(by: IPv4Address, interface: String)
     /// Adds the rule, unless it is there.
     case addAnswerRule(AnswerRule)
-    /// Removes the rule of earlier versions, which picked every marked packet.
-    case removeEarlierAnswerRule
     case join(port: String, bridge: String)
     case isolate(port: String)
     /// Lets the bridge send packets back through the port that they came by: a container may ask
@@ -75,27 +69,20 @@ package enum OverlayAction: Hashable, Sendable {
     /// Replaces the whole table of the rules.
     case loadRules(NodeRules)
     case removeRules(NodeRules.Table)
-    /// Replaces the rules and elements that balance a container's connections, all at once.
-    case loadBalance(Balance)
-    /// Changes elements, or loads all if another program has changed the container's packet filter.
-    case changeBalance(BalanceChange, to: Balance)
+    /// Replaces the rules of a container or of the mesh; their maps keep their elements.
+    case loadFilter(FilterRole)
     case addForwardRule(ForwardRule, at: Int)
     case removeForwardRule(ForwardRule)
     /// Puts the gateway bridge into this zone of firewalld; nil takes it out of its zone.
     case setFirewallZone(String?)
 }
 
-/// The packets that leave by the route for answers.
+/// The packets of the mesh that leave by the route for answers.
 package enum AnswerRule: Hashable, Sendable {
-    /// Those that the packet filter has marked with an address of this subnet.
-    case marked(CIDR)
     /// All but those that come in by this interface.
     case notFrom(String)
     /// Not those that the namespace itself sends from this address, which are probes.
     case exceptOwn(IPv4Address)
-    /// Those without another route. A reply needs a route before it is marked, and a container on
-    /// internal networks has no default route.
-    case unrouted
 }
 
 /// A value below `/proc/sys/net`.

@@ -64,15 +64,15 @@ package struct OverlayPlan: Sendable {
         if !movesPortsFirst { planPorts() }
     }
 
-    /// Plans for new backends alone, when nothing else has changed since the last plan.
-    package init(balancing tables: OverlayTables, from view: KernelView) {
+    /// Plans only the packet filters, for containers that another program connects.
+    package init(filtering tables: OverlayTables, from view: KernelView) {
         self.view = view
         self.tables = tables
         layout = OverlayLayout(OverlayTables(), view)
         problems = []
         for container in tables.containers where !container.hasEnded {
             let inside = OverlayPlace.container(container.namespace)
-            let actions = Self.balancing(container, view, tables)
+            let actions = tables.filtering(container, view)
             let operations = actions.map { OverlayOperation(place: inside, action: $0) }
             add(.container(container.id), operations)
         }
@@ -192,16 +192,7 @@ package struct OverlayPlan: Sendable {
     /// Nil while a daemon that starts again does not know the node's address.
     private func tunnels(of network: OverlayNetwork) -> NetworkTunnels? {
         if tables.tunnel == nil, !tables.isComplete { return nil }
-        var own = network.gateways.map { ($0.address, HardwareAddress(of: $0.address)) }
-        for leg in layout.containers.flatMap(\.legs) where leg.place == .network(network.id) {
-            own.append((leg.mark.address.address, leg.mark.hardware))
-        }
-        return NetworkTunnels(
-            of: network,
-            in: tables,
-            besides: Dictionary(own) { _, last in last },
-            view.networks[network.id] ?? [:]
-        )
+        return NetworkTunnels(of: network, in: tables)
     }
 
     /// Loads the rules for frames from tunnels, before there are any.
@@ -216,12 +207,10 @@ package struct OverlayPlan: Sendable {
         let devices = spaces.flatMap { $0.filter { $0.value.kind != .port } }
         let numbers = devices.compactMap { NetworkTunnels.number($0.key) }.sorted()
         if let end = tables.tunnel, !numbers.isEmpty {
-            let nodes = Set(devices.flatMap(\.value.rows.nodes.values)).sorted()
             let rules = TunnelGuard(
                 address: end.mtu == nil ? nil : end.address,
                 port: end.port,
-                numbers: numbers,
-                nodes: nodes
+                numbers: numbers
             )
             add(.node, loading(.tunnels(rules)))
         } else if tables.isComplete, view.rules[.tunnels] != nil {
@@ -287,13 +276,6 @@ package struct OverlayPlan: Sendable {
 
     private mutating func plan(_ container: AttachedContainer, _ legs: [OverlayLayout.Leg]) {
         let missing = legs.filter { !isKept($0) }
-        let balancing = Self.balancing(
-            container,
-            missing: missing.count,
-            of: legs.count,
-            view,
-            tables
-        )
         var actions: [OverlayAction] = []
         let settings = container.id == .mesh ? KernelSetting.mesh : KernelSetting.container
         if !missing.isEmpty {
@@ -321,7 +303,7 @@ package struct OverlayPlan: Sendable {
             actions.append(.raise(leg.mark.interface))
             actions += leg.routes.map { .addRoute($0.destination, by: $0.router) }
         }
-        actions += balancing
+        actions += tables.filtering(container, hasNewLegs: !missing.isEmpty, view)
         let inside = OverlayPlace.container(container.namespace)
         var operations = actions.map { OverlayOperation(place: inside, action: $0) }
         // A leg works from here on, when the container's side is complete.
@@ -336,9 +318,6 @@ package struct OverlayPlan: Sendable {
         add(.container(container.id), operations)
     }
 
-    /// Leads published ports to the mesh and to containers, when these are ready.
-    ///
-    /// A daemon that starts again does not know all ports at once; until then they stay.
     private var hasPortsOfLeftovers: Bool {
         guard case .loaded(.ports(let old))? = view.rules[.ports] else { return false }
         let kept = Set(layout.containers.compactMap { $0.1.last?.mark.address.address })
@@ -346,6 +325,9 @@ package struct OverlayPlan: Sendable {
         return !kept.isSuperset(of: old.targets.values.map(\.address))
     }
 
+    /// Leads published ports to the mesh and to containers, when these are ready.
+    ///
+    /// A daemon that starts again does not know all ports at once; until then they stay.
     private mutating func planPorts() {
         if tables.services == nil, view.rules[.ports] == .other { return }
         if let ports = layout.publishedPorts(tables) {

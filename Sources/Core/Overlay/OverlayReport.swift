@@ -60,14 +60,8 @@ extension KernelView {
             )
         }
         let tunnels = devices.filter { $0.value.kind == .tunnel }
-        let peers = tunnels.values.map(\.rows).flatMap { rows in
-            // Unordered: the peers are sorted below.
-            rows.neighbours.compactMap { address, hardware in
-                rows.nodes[hardware].flatMap {
-                    OverlayPeer(address: address, hardware: hardware, node: $0)
-                }
-            }
-        }
+        // Unordered: the peers are sorted below.
+        let peers = tunnels.values.flatMap(\.rows.peers)
         var report = OverlayReport(
             network: network,
             gateways: bridge?.addresses ?? [],

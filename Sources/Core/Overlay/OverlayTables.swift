@@ -2,6 +2,18 @@ package import Base
 
 /// The networks and containers that a node should have.
 package struct OverlayTables: Hashable, Sendable {
+    /// Where `Steering` does not simply follow the peers and backends.
+    package struct Cautions: Hashable, Sendable {
+        /// The containers behind broken paths, by networks.
+        package var avoided: [OverlayID: Set<IPv4Address>] = [:]
+        /// The nodes whose containers keep their rows and connections when `peers` lacks them.
+        package var spared: Set<IPv4Address> = []
+        /// Ports that refuse connections until the node's rules have these limits; nil is no limit.
+        ///
+        /// The mesh and the node's rules do not change at once, and the port may have a new owner.
+        package var awaitedLimits: [NodePort: [CIDR]?] = [:]
+    }
+
     /// The way out of the node; nil while the node is in no swarm.
     package var gateway: GatewayBridge?
     /// This node's end of tunnels; nil for networks of this node alone.
@@ -19,8 +31,7 @@ package struct OverlayTables: Hashable, Sendable {
     package var services: [OverlayID: [IPv4Address: [IPv4Address]]]?
     /// The networks whose services are not known yet; their containers keep what they have too.
     package var unknownServices: Set<OverlayID> = []
-    /// The containers behind broken paths, by networks.
-    package var avoided: [OverlayID: Set<IPv4Address>] = [:]
+    package var cautions = Cautions()
     /// Nil while the node does not answer published ports.
     package var mesh: RoutingMesh?
     /// The ports that the mesh answers, with the backends to choose from, in order.
@@ -54,9 +65,32 @@ package struct OverlayTables: Hashable, Sendable {
         self.isComplete = isComplete
     }
 
+    var openPorts: [NodePort: [IPv4Address]] {
+        ports.merging(cautions.awaitedLimits.filter { ports[$0.key] != nil }.mapValues { _ in [] })
+        { $1 }
+    }
+
+    /// Whether the node's rules for the mesh's ports are the same for both.
+    package func hasPorts(of other: OverlayTables) -> Bool {
+        // Unordered: the keys are compared as sets.
+        (services == nil) == (other.services == nil) && ports.keys == other.ports.keys
+            && limits == other.limits
+    }
+
+    /// Whether a plan has to remove a container that has ended, since its address has a new owner.
+    package var hasReplacedContainers: Bool { currentContainers.count < containers.count }
+
+    /// Adds the mesh as a container in this namespace.
+    package mutating func addMesh(in path: NamespacePath, number: UInt64 = 0) {
+        guard let mesh else { return }
+        containers.insert(mesh.container(in: path, number: number), at: 0)
+        if !networks.contains(where: { $0.id == mesh.network.id }) { networks.append(mesh.network) }
+    }
+
     /// The containers without those that have ended and whose address another one has by now.
     var currentContainers: [AttachedContainer] {
-        containers.enumerated().filter { place, container in
+        guard containers.contains(where: \.hasEnded) else { return containers }
+        return containers.enumerated().filter { place, container in
             !container.hasEnded || !container.legs.contains { isTaken($0, after: place) }
         }
         .map(\.element)

@@ -171,7 +171,7 @@ extension OverlayTables {
         _ services: [Service: [IPv4Address]],
         on network: OverlayID
     ) -> [Service: [IPv4Address]] {
-        guard let avoided = avoided[network] else { return services }
+        guard let avoided = cautions.avoided[network] else { return services }
         return services.mapValues { backends in
             let dropped = Set(backends.filter(avoided.contains).prefix(backends.count / 2))
             return backends.filter { !dropped.contains($0) }

@@ -26,7 +26,7 @@ package struct ServedPorts: Hashable, Sendable {
         if isUp, let id = tables.mesh?.network.id,
             failed.isDisjoint(with: [.container(.mesh), .network(id)])
         {
-            let avoided = tables.avoided[id] ?? []
+            let avoided = tables.cautions.avoided[id] ?? []
             open = Set(
                 tables.reachable(tables.ports, on: id).filter {
                     !$1.isEmpty && avoided.isDisjoint(with: $1)

@@ -66,6 +66,4 @@ package struct TunnelGuard: Hashable, Sendable {
     package let port: UInt16
     /// VXLAN numbers of this node's networks, in ascending order; others are not ours to judge.
     package let numbers: [UInt32]
-    /// The other nodes with containers on these networks, in ascending order.
-    package let nodes: [IPv4Address]
 }

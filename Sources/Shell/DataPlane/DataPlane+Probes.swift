@@ -84,6 +84,6 @@ extension DataPlane {
     package func avoid(_ paths: Set<OverlayPath>) async {
         let tables = tables
         let avoided = tables.addresses(behind: paths)
-        if avoided != tables.avoided { _ = await submit { $0.tables.avoided = avoided } }
+        if avoided != tables.cautions.avoided { await steer { $0.cautions.avoided = avoided } }
     }
 }

@@ -1,3 +1,4 @@
+import Synchronization
 package import Base
 import LinuxSystem
 package import Overlay
@@ -12,46 +13,80 @@ extension DataPlane {
     /// all connections to them are forgotten, so that clients hear of it at once. Until the first
     /// call, and on the networks `unknown`, containers keep what an earlier daemon gave them.
     /// `ports`: the same for the ports that the mesh answers. `limits`: as in `OverlayTables`.
-    ///
-    /// Returns nil if other work goes on, such as that for a new container: then only what is in
-    /// the packet filters has changed, and the rest follows that work.
     package func setServices(
-        _ services: [OverlayID: [IPv4Address: [IPv4Address]]],
+        _ services: [OverlayID: VirtualIPs],
         unknown: Set<OverlayID> = [],
         ports: [NodePort: [IPv4Address]] = [:],
         limits: [NodePort: [CIDR]] = [:],
         dead: [OverlayID: Set<IPv4Address>] = [:]
-    ) async -> [OverlayProblem]? {
-        // The mesh and the node's rules do not change at once, and the port may have a new owner.
-        let old = tables
-        let relimited =
-            old.limits == limits
-            ? [] : ports.keys.filter { old.ports[$0] != nil && old.limits[$0] != limits[$0] }
-        if !relimited.isEmpty {
-            _ = await self.change { tables in
-                for port in relimited { (tables.ports[port], tables.limits[port]) = ([], []) }
+    ) async -> [OverlayProblem] {
+        await steer(gone: dead) { tables in
+            (tables.services, tables.unknownServices) = (services, unknown)
+            (tables.ports, tables.limits) = (ports, limits)
+        }
+        return await settle()
+    }
+
+    /// Changes peers or backends, and returns when new connections follow them.
+    ///
+    /// It waits for no other work; new ports open a moment later. `gone`: as in `SteeringNews`.
+    package func steer(
+        gone: [OverlayID: Set<IPv4Address>] = [:],
+        _ edit: @Sendable (inout OverlayTables) -> Void
+    ) async {
+        let hasClosedPorts = state.withLock { state in
+            var (old, new) = (state.tables, state.tables)
+            edit(&new)
+            guard old.services != nil, old.limits != new.limits else { return false }
+            for port in Set(old.limits.keys).union(new.limits.keys)
+            where old.limits[port] != new.limits[port] {
+                old.cautions.awaitedLimits[port] = .some(new.limits[port])
             }
+            state.tables = old
+            return true
         }
-        let change = { @Sendable (state: inout State) in
-            // The first call lets the node's own rules follow the containers again.
-            if state.tables.services == nil { state.isBalancing = false }
-            (state.tables.services, state.tables.unknownServices) = (services, unknown)
-            // The node's own rules have to know other ports.
-            if state.tables.ports.count != ports.count || state.tables.limits != limits
-                || !ports.keys.allSatisfy({ state.tables.ports[$0] != nil })
-            {
-                state.isBalancing = false
+        if hasClosedPorts { _ = await lanes.steering.run(steerOnce) }
+        let needsPlan = state.withLock { state in
+            let old = state.tables
+            edit(&state.tables)
+            state.news.gone.merge(gone) { $0.union($1) }
+            return !state.tables.hasPorts(of: old) || state.tables.hasReplacedContainers
+        }
+        _ = await lanes.steering.run(steerOnce)
+        if needsPlan { lanes.plan.start(planOnce) }
+    }
+
+    /// Waits for all that `steer` has begun.
+    func settle() async -> [OverlayProblem] {
+        let isBuilt = state.withLock {
+            $0.tables.hasPorts(of: $0.built.tables) && !$0.tables.hasReplacedContainers
+        }
+        if !isBuilt { _ = await change { _ in } }
+        await filters.finishSweeps()
+        return allProblems
+    }
+
+    /// Until `retire`, restores the rules and routes that programs in containers remove, and tries
+    /// again what `Steering` could not do.
+    package func watchContainers() throws(OverlayProblem) {
+        do throws(SystemError) {
+            _ = try PinnedThread(name: "waggle-filters") { [self] in filters.watch(lookAtContainers)
             }
-            (state.tables.ports, state.tables.limits) = (ports, limits)
-            state.dead.merge(dead) { $0.union($1) }
+        } catch {
+            throw OverlayProblem(.node, error.description)
         }
-        guard let work = changeMeanwhile(change) else { return await submit(change) }
-        let reconciler = Reconciler(settings: settings)
-        let result = await onThread { () throws(OverlayProblem) in
-            reconciler.balance(work.tables, work.filters)
+    }
+
+    private func lookAtContainers() -> Bool {
+        let (isRetired, problems) = state.withLock { ($0.isRetired, $0.steered.problems) }
+        if isRetired { return false }
+        let changed = filters.outdated()
+        tell { news in
+            news.changed.formUnion(changed)
+            return !changed.isEmpty || !problems.isEmpty
         }
-        // The caller confirms drains next, so the kernel must have the change.
-        return (try? result.get()) == true ? nil : await submit { _ in }
+        filters.startSweeps()
+        return true
     }
 
     /// Answers published ports at these addresses of the node; nil: at none.

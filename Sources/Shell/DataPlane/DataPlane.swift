@@ -13,35 +13,41 @@ package enum RepairScope: Sendable {
 /// The networks of a node's containers in the kernel.
 ///
 /// It keeps tables of what should be there and brings the kernel to them after every change.
-/// Changes that arrive meanwhile are carried out together. At most one thread waits for the
-/// kernel.
+/// Changes that arrive meanwhile are carried out together. One thread makes interfaces and rules,
+/// which may take seconds; another one runs `Steering`, and never waits for the first.
 ///
 /// A member of a swarm starts with `makeGateway`, `setTunnel` and `setMesh`, then names the
-/// containers that run already with `replace`, and the services with `setServices`. Until then, legs
+/// containers that run already with `replace`, and the services with `steer`. Until then, legs
 /// of unknown containers, published ports and what containers know of services stay.
 package final class DataPlane: Sendable {
     struct State {
         var tables = OverlayTables(isComplete: false)
-        var memory: Reconciler.Memory
-        /// Whether only the services have changed since the last run.
-        var isBalancing = true
-        /// Backends that have died since the last run.
-        var dead: [OverlayID: Set<IPv4Address>] = [:]
+        var memory = Reconciler.Memory()
         /// What to look at in the kernel even if everything succeeded before.
         var repair: RepairScope?
         /// The namespaces of containers that would end with their processes.
         var held: [OverlayID: HeldNamespace] = [:]
-        /// Callers whose changes are not in the kernel yet.
-        var waiting: [CheckedContinuation<[OverlayProblem], Never>] = []
-        var isRunning = false
-        /// Whether something has changed for which no caller waits.
-        var isChanged = false
+        var news = SteeringNews()
+        /// The tables of the last plan that has ended, and what could not be done.
+        var built = (tables: OverlayTables(isComplete: false), problems: [OverlayProblem]())
+        var steered = Steering.Report()
         /// Whether another data plane may have taken over the kernel.
         var isRetired = false
+
+        var problems: [OverlayProblem] {
+            built.problems + steered.problems.filter { !built.problems.contains($0) }
+        }
     }
 
+    /// What does not work, and the networks whose backends are not in effect.
+    package typealias Observer = @Sendable ([OverlayProblem], _ lagging: Set<OverlayID>) -> Void
+
     let settings: DataPlaneSettings
-    private let state: Mutex<State>
+    let state = Mutex(State())
+    let filters: ContainerFilters
+    let lanes = (plan: Lane(name: "waggle-overlay"), steering: Lane(name: "waggle-steer"))
+    private let steering: Mutex<(core: Steering, kernel: NetlinkKernel)>
+    private let observer: Observer
     private let publish: @Sendable (PublishedPorts?, _ isRepair: Bool) -> Void
 
     private let served = AsyncStream.makeStream(
@@ -53,13 +59,19 @@ package final class DataPlane: Sendable {
     package var servedPorts: AsyncStream<ServedPorts> { served.stream }
 
     /// `publish` gets the node's ports after each change; it may block.
+    ///
+    /// `observer` hears of a change before the call that caused it returns; it must neither block
+    /// nor call the data plane.
     package init(
         _ settings: DataPlaneSettings = DataPlaneSettings(),
-        publish: @escaping @Sendable (PublishedPorts?, _ isRepair: Bool) -> Void = { _, _ in }
+        publish: @escaping @Sendable (PublishedPorts?, _ isRepair: Bool) -> Void = { _, _ in },
+        observer: @escaping Observer = { _, _ in }
     ) {
         self.settings = settings
         self.publish = publish
-        state = Mutex(State(memory: Reconciler.Memory(settings)))
+        self.observer = observer
+        filters = ContainerFilters(settings)
+        steering = Mutex((Steering(), NetlinkKernel(settings, filters)))
     }
 
     // MARK: The swarm
@@ -96,7 +108,7 @@ package final class DataPlane: Sendable {
     /// Removes all networks, legs and rules, and the gateway bridge, for `swarm leave`.
     package func removeAll() async throws(OverlayProblem) {
         let problems = await submit { state in
-            (state.tables, state.held, state.isBalancing) = (OverlayTables(), [:], false)
+            (state.tables, state.held) = (OverlayTables(), [:])
             // The last look at the kernel may be older than the namespace of the mesh.
             state.repair = .all
         }
@@ -144,7 +156,8 @@ package final class DataPlane: Sendable {
     /// On a network that is missing, the ways to them stay as they are. This node's own containers
     /// may be listed too. Of several with one address the last one counts.
     package func setPeers(_ peers: [OverlayID: [OverlayPeer]]) async -> [OverlayProblem] {
-        await change { $0.peers = peers }
+        await steer { $0.peers = peers }
+        return await settle()
     }
 
     // MARK: Containers
@@ -161,7 +174,7 @@ package final class DataPlane: Sendable {
         let problems = await submit { state in
             var container = container
             container.namespace = held?.path ?? container.namespace
-            (state.held[container.id], state.isBalancing) = (held, false)
+            state.held[container.id] = held
             state.tables.networks.removeAll { old in networks.contains { $0.id == old.id } }
             state.tables.networks += networks
             if let place = state.tables.containers.firstIndex(where: { $0.id == container.id }) {
@@ -185,17 +198,6 @@ package final class DataPlane: Sendable {
         else { return nil }
         let known = state.withLock { $0.held[container.id] }
         return known?.identity == new.identity ? known : new
-    }
-
-    /// Notes that the daemon has just loaded the rules of a container's resolver.
-    ///
-    /// They would count as another program's change, and its own rules would be loaded again.
-    package func noteResolver(of container: OverlayID) {
-        let (tables, filters) = state.withLock { ($0.tables, $0.memory.filters) }
-        guard let path = tables.containers.first(where: { $0.id == container })?.namespace else {
-            return
-        }
-        filters.noteOwnChange(in: path)
     }
 
     /// Throws the first problem with one of the subjects, or with all networks.
@@ -249,7 +251,7 @@ package final class DataPlane: Sendable {
         // If the kernel cannot be read, the change reports that.
         let view =
             containers.isEmpty || settings.isForeign
-            ? nil : try? await onThread { () throws(OverlayProblem) in try reader.view() }.get()
+            ? nil : try? await onThread { () throws(OverlayProblem) in try reader.devices() }.get()
         let held = containers.map(hold)
         return await submit { state in
             (state.tables.networks, state.tables.containers, state.held) = (
@@ -260,7 +262,7 @@ package final class DataPlane: Sendable {
                 if let namespace { state.tables.containers[place].namespace = namespace.path }
                 if let view { state.tables.containers[place].keepInterfaces(in: view) }
             }
-            (state.tables.isComplete, state.isBalancing) = (true, false)
+            state.tables.isComplete = true
         }
     }
 
@@ -270,7 +272,6 @@ package final class DataPlane: Sendable {
     package func repair(_ scope: RepairScope = .all) async -> [OverlayProblem] {
         await submit { state in
             if state.repair != .all { state.repair = scope }
-            state.isBalancing = false
         }
     }
 
@@ -282,6 +283,9 @@ package final class DataPlane: Sendable {
             throw OverlayProblem(.firewall, error.description)
         }
     }
+
+    /// All that could not be done in the last attempts.
+    package var allProblems: [OverlayProblem] { state.withLock { $0.problems } }
 
     /// Why no container can be connected, by the last attempt; nil if one can.
     package var problem: OverlayProblem? { problems { [.node, .gateway].contains($0) }.first }
@@ -310,10 +314,17 @@ package final class DataPlane: Sendable {
         of network: OverlayID
     ) async throws(OverlayProblem) -> OverlayReport? {
         let reader = KernelReader(settings: settings)
-        let tables = tables
-        return try await onThread { () throws(OverlayProblem) in
-            guard var report = try reader.view().report(of: network, tables) else { return nil }
-            report.drops = reader.drops(on: network, tables)
+        let tables = withMesh(tables)
+        return try await onThread { [filters] () throws(OverlayProblem) in
+            guard var report = try reader.devices(of: network).report(of: network, tables) else {
+                return nil
+            }
+            report.drops.strangers = reader.strangers
+            for container in tables.containers
+            where container.legs.contains(where: { $0.network == network }) {
+                report.drops.refused +=
+                    (try? filters.filter(in: container.namespace))?.refusals ?? 0
+            }
             return report
         }.get()
     }
@@ -321,94 +332,83 @@ package final class DataPlane: Sendable {
     /// The tables as they should be in the kernel.
     package var tables: OverlayTables { state.withLock { $0.tables } }
 
-    // MARK: The thread
+    // MARK: The threads
 
     /// Changes the tables and waits until the kernel has the change.
     package func change(
         _ body: @Sendable (inout OverlayTables) -> Void
     ) async -> [OverlayProblem] {
-        await submit { state in
-            body(&state.tables)
-            state.isBalancing = false
-        }
+        await submit { body(&$0.tables) }
     }
 
-    /// Makes a change that is carried out after the work that goes on; nil if there is none.
-    func changeMeanwhile(
-        _ body: @Sendable (inout State) -> Void
-    ) -> (tables: OverlayTables, filters: ContainerFilters)? {
-        state.withLock { state in
-            if !state.isRunning { return nil }
-            body(&state)
-            state.isChanged = true
-            state.memory.filters.isOvertaken.store(true, ordering: .sequentiallyConsistent)
-            return (state.tables, state.memory.filters)
-        }
+    private func submit(_ body: @Sendable (inout State) -> Void) async -> [OverlayProblem] {
+        state.withLock { body(&$0) }
+        let built = await lanes.plan.run(planOnce)
+        return built + (await lanes.steering.run(steerOnce)).filter { !built.contains($0) }
     }
 
-    func submit(_ body: @Sendable (inout State) -> Void) async -> [OverlayProblem] {
-        await withCheckedContinuation { continuation in
-            let isFirst = state.withLock { state in
-                body(&state)
-                state.waiting.append(continuation)
-                defer { state.isRunning = true }
-                return !state.isRunning
-            }
-            if isFirst { start() }
-        }
+    func tell(_ note: (inout SteeringNews) -> Bool) {
+        if state.withLock({ note(&$0.news) }) { lanes.steering.start(steerOnce) }
     }
 
-    private func start() {
-        do throws(SystemError) {
-            _ = try PinnedThread(name: "waggle-overlay") { [self] in
-                while runOnce() {}
-            }
-        } catch {
-            let waiting = state.withLock { state in
-                state.isRunning = false
-                defer { state.waiting = [] }
-                return state.waiting
-            }
-            let problem = OverlayProblem(.node, error.description)
-            for continuation in waiting { continuation.resume(returning: [problem]) }
-        }
-    }
-
-    /// Carries out everything that waits; false if nothing else has come meanwhile.
-    private func runOnce() -> Bool {
+    func planOnce() -> [OverlayProblem] {
         let job = state.withLock { state in
-            defer {
-                state.waiting = []
-                state.isChanged = false
-                state.repair = nil
-                state.isBalancing = true
-                state.dead = [:]
-                state.memory.filters.isOvertaken.store(false, ordering: .sequentiallyConsistent)
-            }
+            defer { state.repair = nil }
             return state
         }
         var memory = job.memory
         memory.outdated = job.repair
-        let reconciler = Reconciler(settings: settings)
-        let problems =
-            reconciler.run(job.tables, &memory, isBalancing: job.isBalancing)
-            + reconciler.forget(job.dead, job.tables, memory)
+        let problems = Reconciler(settings: settings, filters: filters, tell: tell)
+            .run(job.tables, &memory)
         switch memory.view.map({ $0.rules[.ports] }) {
         case .loaded(.ports(let ports))??: publish(ports, job.repair != nil)
         case .some(nil): publish(nil, false)
         default: break
         }
-        if let ports = ServedPorts(job.tables, problems: problems) {
+        let failed = Set(problems.map(\.subject))
+        record { state in
+            (state.memory, state.built) = (memory, (job.tables, problems))
+            if failed.contains(.node) { return }
+            if !failed.contains(.encryption) {
+                state.news.keyed = job.tables.encryption.map { Set($0.peers.keys) }
+            }
+            state.tables.cautions.awaitedLimits = state.tables.cautions.awaitedLimits.filter {
+                job.tables.cautions.awaitedLimits[$0] == nil || job.tables.limits[$0] != $1
+            }
+        }
+        if !job.tables.cautions.awaitedLimits.isEmpty { lanes.steering.start(steerOnce) }
+        return problems
+    }
+
+    func steerOnce() -> [OverlayProblem] {
+        let (tables, news) = state.withLock { state in
+            defer { state.news = SteeringNews() }
+            return (state.tables, state.news)
+        }
+        let report = steering.withLock { $0.core.run(withMesh(tables), news, &$0.kernel) }
+        record { $0.steered = report }
+        filters.startSweeps()
+        return report.problems
+    }
+
+    private func withMesh(_ tables: OverlayTables) -> OverlayTables {
+        var tables = tables
+        if let path = NamespacePath(settings.path(of: .network(.mesh))) { tables.addMesh(in: path) }
+        return tables
+    }
+
+    /// Stores an outcome and passes it on, under the lock, so that the newest one comes last.
+    private func record(_ outcome: (inout State) -> Void) {
+        state.withLock { state in
+            let old = (state.problems, state.steered.lagging)
+            outcome(&state)
+            let new = (state.problems, state.steered.lagging)
+            if new != old { observer(new.0, new.1) }
+            guard state.tables.hasPorts(of: state.built.tables),
+                let ports = ServedPorts(state.tables, problems: new.0)
+            else { return }
             served.continuation.yield(ports)
         }
-        // Callers find the work done once they go on.
-        let goesOn = state.withLock { state in
-            state.memory = memory
-            state.isRunning = state.isChanged || !state.waiting.isEmpty
-            return state.isRunning
-        }
-        for continuation in job.waiting { continuation.resume(returning: problems) }
-        return goesOn
     }
 
     /// Runs code that waits for the kernel outside of Swift's own threads.

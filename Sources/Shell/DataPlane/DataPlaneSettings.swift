@@ -28,6 +28,9 @@ package struct DataPlaneSettings: Sendable {
     /// The table in each container's packet filter, which may have one of a swarm too.
     var filterTable: String { isForeign ? "waggle_foreign" : "waggle" }
 
+    /// The node's table with the rules for frames from tunnels.
+    var tunnelsTable: String { "waggle_tunnels_\(scope)" }
+
     /// The folder in which `ip netns` keeps names.
     static let folder = "/run/netns"
 

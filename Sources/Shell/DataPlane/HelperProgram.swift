@@ -28,7 +28,7 @@ struct HelperProgram: Sendable {
 
     /// Debian's packages of the programs that have to be there.
     private static let packages = [
-        "ip": "iproute2", "bridge": "iproute2", "nft": "nftables", "wg": "wireguard-tools",
+        "ip": "iproute2", "nft": "nftables", "wg": "wireguard-tools",
     ]
 
     /// Returns its standard output.

@@ -3,26 +3,24 @@ import Overlay
 
 extension HostSettings {
     /// Reads the settings of the calling thread's namespace, which has these interfaces.
-    init(reading interfaces: [ShownInterface]) {
+    init(reading interfaces: [KernelLink]) {
         self.init()
         isForwarding = KernelSetting.read("ipv4/ip_forward") ?? "0" != "0"
         for limit in Self.neighbourLimits {
             neighbours[limit.name] = KernelSetting.read(limit.name).flatMap { Int($0) }
         }
         for interface in interfaces
-        where interface.ifname != "lo" && !interface.ifname.hasPrefix("waggle") {
-            guard let index = interface.ifindex,
-                let value = KernelSetting.read("ipv4/conf/\(interface.ifname)/forwarding")
+        where interface.name != "lo" && !interface.name.hasPrefix("waggle") {
+            guard let value = KernelSetting.read("ipv4/conf/\(interface.name)/forwarding")
             else { continue }
-            let device = interface.device
             let uplink = Uplink(
-                name: interface.ifname,
-                index: index,
-                isBridge: device.kind == .bridge,
+                name: interface.name,
+                index: interface.index,
+                isBridge: interface.kind == "bridge",
                 forwarding: Uplink.Forwarding(rawValue: value) ?? .on
             )
             // One that has lost its address still has to be limited, and reset in the end.
-            if !device.addresses.isEmpty || uplink.forwarding == .forContainers {
+            if !interface.addresses.isEmpty || uplink.forwarding == .forContainers {
                 uplinks.append(uplink)
             }
         }

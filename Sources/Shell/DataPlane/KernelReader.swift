@@ -32,7 +32,7 @@ struct KernelReader: Sendable {
             if let known { view.networks = known.networks } else { try readNetworks(into: &view) }
             let interfaces = try interfaces(in: .node)
             view.node = interfaces.devices.filter { $0.key.hasPrefix("waggle") }
-            view.host = try inside(.node) { HostSettings(reading: interfaces) }
+            view.host = try inside(.node) { HostSettings(reading: interfaces.links) }
             view.isFilteringBridges = try inside(.node) {
                 KernelSetting.read("bridge/bridge-nf-call-iptables") == "1"
             }
@@ -63,10 +63,10 @@ struct KernelReader: Sendable {
         }
     }
 
-    private func readNetworks(into view: inout KernelView) throws(Fault) {
+    private func readNetworks(into view: inout KernelView, only: OverlayID? = nil) throws(Fault) {
         // The folder appears with the first name.
         let names = try? FileManager.default.contentsOfDirectory(atPath: DataPlaneSettings.folder)
-        for id in (names ?? []).compactMap({ settings.network(named: $0) }) {
+        for id in (names ?? []).compactMap({ settings.network(named: $0) }) where only ?? id == id {
             do throws(Fault) {
                 view.networks[id] = try devices(in: .network(id))
             } catch {
@@ -95,16 +95,8 @@ struct KernelReader: Sendable {
 
     /// How `nft` prints a table; nil if it is not there.
     func listing(of table: NodeRules.Table) -> String? {
-        nft("-s list table \(settings.name(of: table))")
-    }
-
-    /// How many packets the first counter of a chain has seen; 0 if there is none.
-    func packets(in chain: String, of table: String, _ path: String) -> Int {
-        let words = "list chain \(table) \(chain)".split(separator: " ").map { String($0) }
-        let program = HelperProgram(name: "nft", arguments: words)
-        let text = (try? inNamespace(path) { try? program.run() }) ?? ""
-        let after = text.split(separator: " ").drop { $0 != "packets" }.dropFirst().first
-        return after.flatMap { Int($0) } ?? 0
+        // The nodes in the rules for tunnels belong to `Steering`.
+        nft("-s \(table == .tunnels ? "-t " : "")list table \(settings.name(of: table))")
     }
 
     /// The destinations of the node's routes in all tables, without the default route.
@@ -131,31 +123,27 @@ struct KernelReader: Sendable {
         }
     }
 
-    private func interfaces(in place: OverlayPlace) throws(Fault) -> [ShownInterface] {
-        let words = ["-json", "-details", "address", "show"]
-        let text = try output(HelperProgram(name: "ip", arguments: words), in: place)
-        guard let interfaces = ShownInterface.all(in: text) else {
-            throw .program("ip address show: it printed no list of interfaces")
+    private func interfaces(
+        in place: OverlayPlace
+    ) throws(Fault) -> (links: [KernelLink], devices: [String: NetworkDevice]) {
+        do {
+            let socket = try settings.socket(.routes, in: place)
+            let links = try socket.links()
+            let names = Dictionary(links.map { ($0.index, $0.name) }) { first, _ in first }
+            var devices: [String: NetworkDevice] = [:]
+            for link in links {
+                devices[link.name] = NetworkDevice(link, bridge: link.bridge.flatMap { names[$0] })
+                guard place != .node, devices[link.name]?.kind == .tunnel else { continue }
+                devices[link.name]?.rows = TunnelRows(try socket.rows(of: link))
+            }
+            return (links, devices)
+        } catch {
+            throw (error as? SystemError).map(Fault.namespace) ?? .program("\(error)")
         }
-        return interfaces
     }
 
     private func devices(in place: OverlayPlace) throws(Fault) -> [String: NetworkDevice] {
-        var devices = try interfaces(in: place).devices
-        if place == .node || !devices.values.contains(where: { $0.kind == .tunnel }) {
-            return devices
-        }
-        let neighbours = ["-json", "neighbour", "show", "nud", "permanent"]
-        let nodes = ["-json", "fdb", "show"]
-        let rows = TunnelRows.shown(
-            neighbours: try output(HelperProgram(name: "ip", arguments: neighbours), in: place),
-            nodes: try output(HelperProgram(name: "bridge", arguments: nodes), in: place)
-        )
-        guard let rows else { throw .program("bridge fdb show: it printed no list of rows") }
-        for name in devices.keys where devices[name]?.kind == .tunnel {
-            devices[name]?.rows = rows[name] ?? TunnelRows()
-        }
-        return devices
+        try interfaces(in: place).devices
     }
 
     private func output(
@@ -192,20 +180,41 @@ struct KernelReader: Sendable {
 }
 
 extension KernelReader {
-    /// What the rules have kept from the network's containers.
-    func drops(on network: OverlayID, _ tables: OverlayTables) -> OverlayReport.Drops {
-        var places = tables.containers.filter { $0.legs.contains { $0.network == network } }
-            .map(\.namespace.description)
-        if tables.mesh?.network.id == network {
-            places.append(settings.path(of: .network(.mesh)))
+    /// Reads only the devices of the node, and of one network or all.
+    func devices(of network: OverlayID? = nil) throws(OverlayProblem) -> KernelView {
+        do throws(Fault) {
+            var view = KernelView(node: try devices(in: .node))
+            try readNetworks(into: &view, only: network)
+            return view
+        } catch {
+            throw OverlayProblem(.node, error.description)
         }
-        var drops = OverlayReport.Drops()
-        drops.strangers = packets(
-            in: "strangers",
-            of: settings.name(of: .tunnels),
-            settings.nodeNamespace
+    }
+
+    /// The frames from hosts outside the swarm that the node has dropped.
+    var strangers: Int {
+        let socket = try? settings.socket(.packetFilter, in: .node)
+        return (try? socket?.packets(in: "strangers", of: settings.tunnelsTable)) ?? 0
+    }
+}
+
+extension NetworkDevice {
+    fileprivate init(_ link: KernelLink, bridge: String?) {
+        let kind: Kind =
+            switch link.kind {
+            case "bridge": .bridge
+            case "veth": .port
+            case "vxlan": .tunnel
+            default: .other
+            }
+        self.init(
+            kind: kind,
+            mark: link.alias,
+            mtu: link.mtu,
+            addresses: link.addresses.compactMap { InterfaceIP($0, prefixBits: $1) }.sorted(),
+            bridge: bridge,
+            isIsolated: link.isIsolated,
+            isUp: link.isUp
         )
-        for place in places { drops.refused += packets(in: "refuse", of: "ip waggle", place) }
-        return drops
     }
 }

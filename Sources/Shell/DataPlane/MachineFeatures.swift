@@ -33,8 +33,9 @@ package enum MachineFeatures {
                 reason: "the kernel cannot create VXLAN interfaces; install its module vxlan"
             )
         }
-        let one = IPv4Address(10, 0, 0, 1)
-        if let why = refusal(of: .nft(Balance(services: [one: [one]]).text(in: "probe"))) {
+        let draw = "chain draw { meta priority set numgen random mod 2; }"
+        let rules = "table ip probe {\n\(FilterRole.container().text)\(draw)\n}\n"
+        if let why = refusal(of: .nft(rules)) {
             return Missing(
                 isOnlyMesh: false,
                 reason:
@@ -42,7 +43,7 @@ package enum MachineFeatures {
             )
         }
         do {
-            try NetlinkSocket().keepReplyPath(device: "lo", table: "probe")
+            try NetlinkSocket().changeFilter { $0.keepReplyPath(device: "lo", table: "probe") }
         } catch let refusal as NetlinkRefusal where refusal.isUnsupported || refusal.isMissing {
             return Missing(
                 isOnlyMesh: true,

@@ -45,29 +45,26 @@ extension OverlayAction {
         case .reflect(let port): return .setPort(port, .hairpin, isOn: true)
         case .stopLearning(let port): return .setPort(port, .learning, isOn: false)
         case .remove(let name): return .remove(name)
-        case .addNamespace, .removeNamespace, .set, .loadRules, .removeRules, .loadBalance,
-            .changeBalance, .addForwardRule, .removeForwardRule, .setFirewallZone, .addWireGuard,
-            .setWireGuard, .removeEarlierAnswerRule, .setNode, .setNeighbour, .wait:
+        case .addNamespace, .removeNamespace, .set, .loadRules, .removeRules, .loadFilter,
+            .addForwardRule, .removeForwardRule, .setFirewallZone, .addWireGuard,
+            .setWireGuard, .wait:
             return nil
         }
     }
 
-    /// The number of the routing table for answers, and of the rule that leads there.
-    static var answers: UInt8 { 100 }
+    /// The number of the mesh's routing table for answers, and of the rule that leads there.
+    static var answers: UInt32 { 100 }
 }
 
 extension AnswerRule {
     fileprivate var routing: DeviceChange.Rule {
         let answers = OverlayAction.answers
-        var rule = DeviceChange.Rule(priority: UInt32(answers), table: answers)
+        var rule = DeviceChange.Rule(priority: answers, table: answers)
         switch self {
-        case .marked(let subnet): (rule.mark, rule.mask) = subnet.mark
         case .notFrom(let interface): (rule.incoming, rule.isInverted) = (interface, true)
         case .exceptOwn(let address):
-            rule = DeviceChange.Rule(priority: UInt32(answers) - 1, table: nil)
+            rule = DeviceChange.Rule(priority: answers - 1, table: nil)
             (rule.source, rule.incoming) = (address, "lo")
-        // The rules for the tables `main` and `default` are 32766 and 32767.
-        case .unrouted: rule = DeviceChange.Rule(priority: 32_768, table: answers)
         }
         return rule
     }
@@ -81,18 +78,6 @@ extension CIDR {
     }
 }
 
-extension OverlayAction {
-    /// The row that the action sets or removes, with its tunnel.
-    var row: (row: TunnelRow, tunnel: String)? {
-        switch self {
-        case .setNode(let node, let hardware, let tunnel): (.node(node, of: hardware.bytes), tunnel)
-        case .setNeighbour(let address, let hardware, let tunnel):
-            (.neighbour(address, hardware?.bytes), tunnel)
-        default: nil
-        }
-    }
-}
-
 extension DataPlaneSettings {
     /// The table's name for `nft`.
     ///
@@ -100,7 +85,7 @@ extension DataPlaneSettings {
     func name(of table: NodeRules.Table) -> String {
         switch table {
         case .gateway: "ip waggle"
-        case .tunnels: "ip waggle_tunnels_\(scope)"
+        case .tunnels: "ip \(tunnelsTable)"
         case .ports: "ip waggle_ports_\(scope)"
         case .forwarding: "ip waggle_forwarding"
         }
@@ -111,16 +96,21 @@ extension DataPlaneSettings {
         "table \(name(of: table))\ndelete table \(name(of: table))\n"
     }
 
-    /// The input of `nft` that replaces the table.
-    func text(of rules: NodeRules) -> String {
+    /// The input of `nft` that replaces the rules.
+    ///
+    /// Those for tunnels keep the nodes that they have, and get `nodes` in case they were lost.
+    func text(of rules: NodeRules, nodes: [IPv4Address]) -> String {
         let chains =
             switch rules {
             case .gateway(let gateway): Self.chains(gateway)
-            case .tunnels(let tunnels): Self.chains(tunnels)
+            case .tunnels(let tunnels): Self.chains(tunnels, nodes)
             case .ports(let ports): Self.chains(ports)
             case .forwarding(let limit): Self.chains(limit)
             }
-        return "\(removal(of: rules.table))table \(name(of: rules.table)) {\n\(chains)\n}\n"
+        let table = "table \(name(of: rules.table))"
+        let start =
+            rules.table == .tunnels ? "\(table)\nflush \(table)\n" : removal(of: rules.table)
+        return "\(start)\(table) {\n\(chains)\n}\n"
     }
 
     /// Containers reach other hosts under the node's address, and other hosts reach only the
@@ -174,9 +164,9 @@ extension DataPlaneSettings {
     /// A container's packet would reach another node with this node's address, so it is dropped
     /// here, also if it comes from a bridge with a node's address as its source. The number of a
     /// frame's network is the fifth to seventh byte after the UDP header.
-    private static func chains(_ tunnels: TunnelGuard) -> String {
+    private static func chains(_ tunnels: TunnelGuard, _ nodes: [IPv4Address]) -> String {
         let numbers = tunnels.numbers.map { "\($0)" }.joined(separator: ", ")
-        let nodes = tunnels.nodes.map { "\($0)" }.joined(separator: ", ")
+        let nodes = nodes.map { "\($0)" }.joined(separator: ", ")
         return """
               set nodes {
                 type ipv4_addr

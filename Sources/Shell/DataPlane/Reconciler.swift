@@ -2,7 +2,7 @@ import Base
 import LinuxSystem
 import Overlay
 
-/// Brings the kernel's state to what tables describe; its calls wait for the kernel.
+/// Makes the interfaces and rules that tables describe; its calls wait for the kernel.
 struct Reconciler: Sendable {
     /// What is known of the kernel from the last run.
     struct Memory: Sendable {
@@ -14,7 +14,6 @@ struct Reconciler: Sendable {
         ///
         /// Versions of `nft` print rules differently, so only its own output can be compared.
         var listings: [NodeRules: String] = [:]
-        let filters: ContainerFilters
         let ports = HeldPorts()
         /// What could not be done in the last run.
         var problems: [OverlayProblem] = []
@@ -22,23 +21,19 @@ struct Reconciler: Sendable {
         var restorations = 0
         /// Whether such rules were found and are not back yet.
         var hasLostRules = false
-
-        init(_ settings: DataPlaneSettings) { filters = ContainerFilters(settings) }
     }
 
     let settings: DataPlaneSettings
+    let filters: ContainerFilters
+    /// Adds to the news for `Steering`, and starts a pass if the closure returns true.
+    let tell: @Sendable ((inout SteeringNews) -> Bool) -> Void
 
     /// Returns what could not be done.
     ///
     /// New problems are tried again at once, lasting ones with the next change.
-    /// `isBalancing`: whether only the services are new since the last run.
-    func run(
-        _ tables: OverlayTables,
-        _ memory: inout Memory,
-        isBalancing: Bool
-    ) -> [OverlayProblem] {
+    func run(_ tables: OverlayTables, _ memory: inout Memory) -> [OverlayProblem] {
         var tables = tables
-        var refused: [OverlayProblem] = []
+        var refused = filters.sweepProblems
         tables.containers = tables.containers.compactMap { container in
             do throws(OverlayProblem) {
                 var container = container
@@ -49,29 +44,24 @@ struct Reconciler: Sendable {
                 return nil
             }
         }
-        let isLooking = !isBalancing || memory.view == nil
-        refused += holdPorts(&tables, memory, isLooking: isLooking)
-        if let mesh = tables.mesh {
-            do throws(OverlayProblem) {
-                tables.containers.insert(try container(of: mesh, isLooking), at: 0)
-                if !tables.networks.contains(where: { $0.id == mesh.network.id }) {
-                    tables.networks.append(mesh.network)
-                }
-            } catch {
-                refused.append(error)
-            }
+        refused += holdPorts(&tables, memory)
+        do throws(OverlayProblem) {
+            if tables.mesh != nil { try addMesh(to: &tables) }
+        } catch {
+            refused.append(error)
         }
-        memory.filters.keep(tables.containers)
+        filters.keep(tables.containers)
+        var runner = OperationRunner(settings: settings, filters: filters)
+        runner.nodes = Set(tables.peers.values.joined().map(\.node)).sorted()
         var problems: [OverlayProblem] = []
         for _ in 0..<OverlayPlan.attemptsMax {
             do throws(OverlayProblem) {
                 let view = try look(&memory)
-                let isPartial = settings.isForeign || isBalancing && memory.view != nil
                 let plan =
-                    isPartial
-                    ? OverlayPlan(balancing: tables, from: view)
+                    settings.isForeign
+                    ? OverlayPlan(filtering: tables, from: view)
                     : OverlayPlan(from: view, to: tables)
-                problems = carryOut(plan, from: view, &memory)
+                problems = carryOut(plan, from: view, runner, &memory)
                 if problems.isEmpty, memory.hasLostRules {
                     memory.restorations += 1
                     memory.hasLostRules = false
@@ -79,7 +69,7 @@ struct Reconciler: Sendable {
                 // These may last, and must not make every change read the whole kernel again.
                 if problems.allSatisfy(\.subject.isShared) {
                     problems +=
-                        isPartial ? memory.problems.filter(\.subject.isShared) : plan.problems
+                        plan.problems
                     memory.problems = problems
                     return refused + problems
                 }
@@ -94,42 +84,10 @@ struct Reconciler: Sendable {
         return refused + problems
     }
 
-    /// Changes the backends in all packet filters that are loaded, beside a run.
-    ///
-    /// Returns whether that has worked; the next run corrects what this one misses.
-    func balance(_ tables: OverlayTables, _ filters: ContainerFilters) -> Bool {
-        var view = KernelView()
-        view.balances = filters.balances(isLooking: false)
-        var tables = tables
-        if let mesh = tables.mesh.flatMap({ try? container(of: $0, false) }) {
-            tables.containers.append(mesh)
-        }
-        tables.containers.removeAll { view.balances[$0.namespace] == nil }
-        var isComplete = true
-        for operation in OverlayPlan(balancing: tables, from: view).steps.flatMap(\.operations) {
-            if case .container(let path) = operation.place,
-                case .changeBalance(let change, let new) = operation.action,
-                filters.change(change, to: new, in: path, isOfRun: false)
-            {
-                continue
-            }
-            isComplete = false
-        }
-        return isComplete
-    }
-
     /// Keeps published ports from other programs, and takes those out that such programs have.
-    private func holdPorts(
-        _ tables: inout OverlayTables,
-        _ memory: Memory,
-        isLooking: Bool
-    ) -> [OverlayProblem] {
-        if isLooking {
-            let wanted = tables
-            let ports = memory.ports
-            // If the node's namespace is gone, the plan reports it.
-            try? inNamespace(settings.nodeNamespace) { ports.hold(wanted) }
-        }
+    private func holdPorts(_ tables: inout OverlayTables, _ memory: Memory) -> [OverlayProblem] {
+        // If the node's namespace is gone, the plan reports it.
+        try? inNamespace(settings.nodeNamespace) { [tables] in memory.ports.hold(tables) }
         let taken = memory.ports.taken
         if taken.isEmpty { return [] }
         for place in tables.containers.indices {
@@ -139,13 +97,10 @@ struct Reconciler: Sendable {
         return taken.sorted { $0.key < $1.key }.map { OverlayProblem(.port($0.key), $0.value) }
     }
 
-    /// The mesh as a container; its namespace is made if it is missing.
-    private func container(
-        of mesh: RoutingMesh,
-        _ isLooking: Bool
-    ) throws(OverlayProblem) -> AttachedContainer {
+    /// Adds the mesh as a container; its namespace is made if it is missing.
+    private func addMesh(to tables: inout OverlayTables) throws(OverlayProblem) {
         let path = settings.path(of: .network(.mesh))
-        if isLooking, (try? inNamespace(path) {}) == nil {
+        if (try? inNamespace(path) {}) == nil {
             let runner = OperationRunner(settings: settings)
             // An interrupted attempt leaves a name behind that leads nowhere.
             _ = runner.run([OverlayOperation(place: .node, action: .removeNamespace(.mesh))])
@@ -156,7 +111,7 @@ struct Reconciler: Sendable {
         }
         guard let namespace = NamespacePath(path), let number = try? FileIdentity(path: path).inode
         else { throw OverlayProblem(.container(.mesh), "its network namespace \(path) is gone") }
-        return mesh.container(in: namespace, number: number)
+        tables.addMesh(in: namespace, number: number)
     }
 
     /// Throws: why the container cannot have legs, whatever the kernel shows of them.
@@ -179,7 +134,7 @@ struct Reconciler: Sendable {
     private func look(_ memory: inout Memory) throws(OverlayProblem) -> KernelView {
         let outdated = memory.outdated.take()
         if var view = memory.view, outdated == nil {
-            view.balances = memory.filters.balances(isLooking: false)
+            view.filters = filters.roles
             return view
         }
         var view = KernelView()
@@ -188,21 +143,30 @@ struct Reconciler: Sendable {
             view = try KernelReader(settings: settings).view(memory.listings, networksOf: known)
         }
         if let earlier = memory.view, view.hasLostRules(of: earlier) { memory.hasLostRules = true }
-        view.balances = memory.filters.balances(isLooking: true)
+        view.filters = filters.roles
+        let isWhole = outdated != .host || memory.view == nil
+        if isWhole { filters.keepRoutes() }
+        let (changed, rows) = isWhole ? (filters.outdated(), view.rows) : ([], [:])
+        tell { news in
+            news.changed.formUnion(changed + [.node])
+            news.seen.merge(rows) { _, new in new }
+            return true
+        }
         return view
     }
 
     private func carryOut(
         _ plan: OverlayPlan,
         from view: KernelView,
+        _ runner: OperationRunner,
         _ memory: inout Memory
     ) -> [OverlayProblem] {
-        let runner = OperationRunner(settings: settings, filters: memory.filters)
         var view = view
         var problems: [OverlayProblem] = []
         var outcomes: ArraySlice<String?> = []
         for (place, step) in plan.steps.enumerated() {
             if outcomes.isEmpty { outcomes = runner.run(next: plan.steps[place...])[...] }
+            tell { $0.note(step) }
             if let reason = outcomes.removeFirst() {
                 problems.append(OverlayProblem(step.subject, reason))
                 if step.subject == .node { break }
@@ -249,27 +213,6 @@ struct Reconciler: Sendable {
                     && (flow.destination == flow.backend || containers.contains(.v4(flow.backend)))
                     && kept[flow.port]?.contains(flow.backend) != true
             }
-        }
-    }
-
-    /// Forgets connections to backends that have died, and attempts that no backend has answered
-    /// before it left.
-    ///
-    /// They would wait for many seconds. Their next packet goes to another backend.
-    func forget(
-        _ dead: [OverlayID: Set<IPv4Address>],
-        _ tables: OverlayTables,
-        _ memory: Memory
-    ) -> [OverlayProblem] {
-        var places = tables.containers.map { ($0.id, $0.namespace, $0.legs.map(\.network)) }
-        if let mesh = tables.mesh, let path = NamespacePath(settings.path(of: .network(.mesh))) {
-            places.append((.mesh, path, [mesh.network.id]))
-        }
-        return places.compactMap { id, path, networks in
-            let addresses = networks.compactMap { dead[$0] }
-                .reduce(into: Set()) { $0.formUnion($1) }
-            return memory.filters.forget(addresses, in: path)
-                .map { OverlayProblem(.container(id), $0) }
         }
     }
 }

@@ -58,6 +58,7 @@ package final class NameServer: Sendable {
     private let inboxes: [WorkerInbox]
     private let board: SnapshotBoard
     /// Opens the sockets for upstreams that are asked from the sandboxes' namespaces.
+    private let redirects = Redirects()
     private let opener: SocketOpener
     private let threads: [PinnedThread]
     private let nextToken = Atomic<UInt64>(1)
@@ -210,6 +211,11 @@ package final class NameServer: Sendable {
                 }
         }
         if plain == nil, let first = sockets.sockets.first { opener.remember(first) }
+        if sockets.isRedirected {
+            // Without the permission for that, the rules still work.
+            if let first = adopted?.sockets.first { try? redirects.adopt(first) }
+            redirects.watch()
+        }
         for (index, socket) in sockets.sockets.enumerated() {
             each(socket.descriptor.raw)
             let token = nextToken.add(1, ordering: .relaxed).newValue
@@ -227,8 +233,9 @@ package final class NameServer: Sendable {
         _ opening: SandboxSockets,
         redirect: Bool
     ) throws(SystemError) -> OpenedSockets {
-        try NetworkNamespace.inside(path: place.namespacePath) { () throws(SystemError) in
-            try opening.openResolver(redirect: redirect)
+        try NetworkNamespace.inside(path: place.namespacePath) {
+            [redirects] () throws(SystemError) in
+            try opening.openResolver(redirect: redirect, redirects)
         }
     }
 
@@ -236,6 +243,7 @@ package final class NameServer: Sendable {
     package func close(slots: Set<Int>) {
         if slots.isEmpty { return }
         for slot in slots.sorted() { opener.forget(slot: slot) }
+        redirects.forget(slots: slots)
         defer { for slot in slots.sorted() { beginTally(slot: slot) } }
         gate.lower(for: inboxes.count)
         for inbox in inboxes { inbox.post(.remove(slots: slots, done: gate)) }
@@ -244,7 +252,10 @@ package final class NameServer: Sendable {
 
     /// Removes the redirect rules of a sandbox.
     package func removeRedirect(at place: Sandbox.Place) {
-        SandboxSockets.removeRedirect(at: place)
+        // A deleted namespace has lost them already.
+        try? NetworkNamespace.inside(path: place.namespacePath) { () throws(SystemError) in
+            Redirects.removeRules()
+        }
     }
 
     /// Publishes new views and names; the index of a view is its slot.
@@ -289,5 +300,6 @@ package final class NameServer: Sendable {
         for inbox in inboxes { inbox.post(.stop(keepsReading: keepsReading)) }
         for thread in threads { thread.join() }
         opener.stop()
+        redirects.forget()
     }
 }

@@ -45,7 +45,6 @@ struct SandboxSockets: Sendable {
     }
 
     private static let freePortAttemptsMax = 16
-    private static let templates = FilterTemplates(table: "waggle-dns")
 
     private func openOnce(at endpoint: SocketEndpoint) throws(SystemError) -> OpenedSockets {
         var sockets: [SandboxSocket] = []
@@ -69,13 +68,13 @@ struct SandboxSockets: Sendable {
     }
 
     /// Opens a container's resolver on port 53, or behind a redirect if the port is in use.
-    func openResolver(redirect: Bool) throws(SystemError) -> OpenedSockets {
+    func openResolver(redirect: Bool, _ redirects: Redirects) throws(SystemError) -> OpenedSockets {
         try NetworkNamespace.raiseLoopback()
         if !redirect {
             do throws(SystemError) {
                 let opened = try open(at: Self.resolver)
                 // Old redirect rules would bypass these sockets.
-                if isReplacingRedirect { Self.removeRules() }
+                if isReplacingRedirect { Redirects.removeRules() }
                 return opened
             } catch  where error.isAddressInUse {
                 // A program in the container uses port 53, so redirect it.
@@ -83,17 +82,7 @@ struct SandboxSockets: Sendable {
         }
         let high = SocketEndpoint(address: Self.resolver.address, port: 0)
         let opened = try open(at: high)
-        let port = opened.endpoint.port
-        do throws(Program.Failure) {
-            let loaded: Void? = try? Self.templates.load("", port: port) {
-                try Program.run("nft", ["-f", "-"], input: Self.rules(port: port))
-            }
-            if loaded == nil {
-                try Program.run("nft", ["-f", "-"], input: Self.trackingRules(port: port))
-            }
-        } catch {
-            throw SystemError("nft in the sandbox's namespace: \(error.message)", code: 1)
-        }
+        try redirects.add(to: opened.endpoint.port, slot: slot)
         return OpenedSockets(sockets: opened.sockets, endpoint: Self.resolver, isRedirected: true)
     }
 
@@ -168,58 +157,5 @@ struct SandboxSockets: Sendable {
             socket.close()
             isReplacing = true
         }
-    }
-
-    /// Removes the rules from a namespace; a deleted namespace has lost them already.
-    static func removeRedirect(at place: Sandbox.Place) {
-        try? NetworkNamespace.inside(path: place.namespacePath) { () throws(SystemError) in
-            Self.removeRules()
-        }
-    }
-
-    private static func removeRules() {
-        _ = try? NetlinkSocket().changeFilter { $0.deleteTable("waggle-dns") }
-    }
-
-    /// Rules for a namespace of remapped users, where newer kernels refuse to rewrite packets.
-    private static func trackingRules(port: UInt16) -> String {
-        let own = ResolvConf.ownAddress
-        return """
-            table ip waggle-dns
-            delete table ip waggle-dns
-            table ip waggle-dns {
-              chain output {
-                type nat hook output priority -101;
-                ip daddr \(own) meta l4proto { tcp, udp } th dport 53 dnat to \(own):\(port)
-              }
-            }
-
-            """
-    }
-
-    /// Rules that rewrite the port of each packet, so that queries need no conntrack entries.
-    ///
-    /// They come before those of dockerd, whose own resolver stays reachable at a second address.
-    private static func rules(port: UInt16) -> String {
-        let (own, engine) = (ResolvConf.ownAddress, ResolvConf.engineAddress)
-        return """
-            table ip waggle-dns
-            delete table ip waggle-dns
-            table ip waggle-dns {
-              chain output {
-                type filter hook output priority -300;
-                ip daddr \(own) udp dport 53 notrack udp dport set \(port)
-                ip daddr \(own) tcp dport 53 notrack tcp dport set \(port)
-                ip saddr \(own) udp sport \(port) notrack udp sport set 53
-                ip saddr \(own) tcp sport \(port) notrack tcp sport set 53
-                ip daddr \(engine) meta l4proto { tcp, udp } th dport 53 ip daddr set \(own)
-              }
-              chain input {
-                type filter hook input priority 200;
-                ip saddr \(own) meta l4proto { tcp, udp } th sport 53 ct status dnat ip saddr set \(engine)
-              }
-            }
-
-            """
     }
 }

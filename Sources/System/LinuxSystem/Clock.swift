@@ -4,6 +4,11 @@ import Glibc
 
 /// The machine's clock, for shells; engines get the time as an argument.
 package enum Clock {
+    /// Blocks the calling thread; a signal may end that early.
+    package static func sleep(milliseconds: UInt64) {
+        _ = poll(nil, 0, Int32(clamping: milliseconds))
+    }
+
     /// CLOCK_BOOTTIME: monotonic, and includes the time while the machine was suspended.
     package static func now() -> Moment {
         var time = timespec()

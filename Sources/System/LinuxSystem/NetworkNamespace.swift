@@ -15,7 +15,14 @@ package enum NetworkNamespace {
         path: String,
         _ body: @escaping @Sendable () throws(SystemError) -> Value
     ) throws(SystemError) -> Value {
-        let namespace = try Descriptor.open(path: path)
+        try inside(Descriptor.open(path: path), body)
+    }
+
+    /// The same for an open namespace.
+    package static func inside<Value: Sendable>(
+        _ namespace: borrowing Descriptor,
+        _ body: @escaping @Sendable () throws(SystemError) -> Value
+    ) throws(SystemError) -> Value {
         let raw = namespace.raw
         let result = Mutex<Result<Value, SystemError>?>(nil)
         let box = Box(result)

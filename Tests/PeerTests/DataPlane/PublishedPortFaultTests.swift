@@ -124,7 +124,7 @@ struct PublishedPortFaultTests {
             try await withBackground(words) { server in
                 #expect(await eventually { server.output == "ready\n" })
                 let ports = [port: backends, MeshNodes.ports[0]: backends]
-                let problems = try #require(await plane.setServices([:], ports: ports))
+                let problems = await plane.setServices([:], ports: ports)
                 #expect(problems.map(\.subject) == [.port(port)])
                 let reason = problems.first?.description ?? ""
                 let holder = "port 9090/tcp: already in use by python3 (pid \(server.pid));"

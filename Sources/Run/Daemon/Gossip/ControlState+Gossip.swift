@@ -35,11 +35,15 @@ extension ControlState {
         if old != swarm.names { showHandmade(Set(old.keys).union(swarm.names.keys)) }
     }
 
-    /// Passes each change of the backends to `reader`.
+    /// Passes each change of the peers and the backends on, in order.
     ///
     /// `kept`: the networks in which the kernel has backends from before the daemon's start.
-    mutating func followBackends(kept: [String], _ reader: @escaping (Backends) -> Void) {
-        gossip.readers.backends = reader
+    mutating func followBackends(
+        kept: [String],
+        peers: @escaping (Peers) -> Void,
+        backends: @escaping (Backends) -> Void
+    ) {
+        (gossip.readers.peers, gossip.readers.backends) = (peers, backends)
         tell(.balance(kept: Set(kept.map { NetworkID($0) })))
     }
 

@@ -1,7 +1,6 @@
 import Base
 import Gossip
 import Names
-import Waiting
 
 /// What a swarm adds to the gossip tables.
 ///
@@ -48,10 +47,6 @@ extension GossipControl {
             }
         }
     }
-
-    /// The containers' addresses on other nodes now and after each change, by the ids of this
-    /// node's networks.
-    nonisolated func peers() -> AsyncStream<Peers> { board.values() }
 
     /// Whether to announce the endpoints of the swarm's networks as disabled, because managers may
     /// have replaced their tasks; afterwards they are as before.

@@ -18,7 +18,6 @@ actor GossipControl {
     private static let seedsMax = 8
 
     nonisolated let loop: ControlLoop
-    nonisolated let board = Watched<Peers>([:])
     /// Changes whenever the members or their notes may have.
     nonisolated let memberNews = Watched(())
     nonisolated private let note = Mutex(GossipNote(ports: .starting))
@@ -214,9 +213,8 @@ actor GossipControl {
         for warning in plan.warnings { logger.warning("\(warning)") }
         running.withLock { $0 = service }
         note.withLock { show($0) }
-        try await loop.perform { [board, memberNews, weak self] state in
+        try await loop.perform { [memberNews, weak self] state in
             state.gossip.readers.members = { memberNews.publish(()) }
-            state.gossip.readers.peers = board.publish
             state.gossip.readers.replaceIdentity = { [weak self] in
                 Task { await self?.replaceIdentity(of: service) }
             }

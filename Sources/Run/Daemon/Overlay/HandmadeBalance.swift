@@ -56,7 +56,12 @@ struct HandmadeBalance {
         await remove(places.subtracting(board.value.places))
         var known = HandmadeServices()
         var problems: [String] = []
+        var isWatching = false
+        defer { plane.retire() }
         for await new in board.values() {
+            if !isWatching, !new.places.isEmpty {
+                isWatching = (try? plane.watchContainers()) != nil
+            }
             // Stored first: a daemon that is killed must not leave an unknown filter.
             store(places.union(new.places), after: &places)
             let found = await balance(new, after: known)
@@ -94,8 +99,8 @@ struct HandmadeBalance {
             tables.containers = containers
             tables.services = services
         }
-        let dead = NodePlan.dead(from: old.backends(by: ids), to: new.backends(by: ids))
-        if !dead.isEmpty { found += await plane.setServices(services, dead: dead) ?? [] }
+        let dead = NodeBackends.dead(from: old.backends(by: ids), to: new.backends(by: ids))
+        if !dead.isEmpty { found += await plane.setServices(services, dead: dead) }
         return problems
             + found.map { problem in
                 guard case .container(let id) = problem.subject, let number = Int("\(id)")

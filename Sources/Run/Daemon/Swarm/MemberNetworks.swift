@@ -100,12 +100,8 @@ final class MemberNetworks: NodeNetworks {
                 }
             }
             group.addTask { for await _ in self.around.overlay.values() { post(.reloaded) } }
-            group.addTask {
-                for await peers in self.around.gossip.peers() {
-                    post(.problems(await self.take(peers)))
-                }
-            }
             do throws(OverlayProblem) {
+                try plane.watchContainers()
                 let changes = try plane.hostChanges()
                 // First what has changed before the watch began.
                 post(.hostChanged)
@@ -119,15 +115,6 @@ final class MemberNetworks: NodeNetworks {
         }
     }
 
-    /// Tells the data plane where the containers of other nodes are.
-    private func take(_ peers: Peers) async -> [OverlayProblem] {
-        var others: [OverlayID: [OverlayPeer]] = [:]
-        for (network, records) in peers {
-            if let id = OverlayID(network) { others[id] = records.compactMap { OverlayPeer($0) } }
-        }
-        return await plane.setPeers(others)
-    }
-
     // MARK: Jobs
 
     func perform(_ job: NetworkUpkeep.Job) async throws -> [OverlayProblem]? {
@@ -137,7 +124,10 @@ final class MemberNetworks: NodeNetworks {
         case .isolate(let isIsolated): try await around.gossip.isolate(isIsolated)
         case .leaveGossip: await around.gossip.leave()
         case .prepare: try await prepare()
-        case .update(let plan): return try await update(plan)
+        case .steer(let backends): await plane.steer(gone: backends.gone, backends.write)
+        case .update(let plan):
+            try await update(plan)
+            return plane.allProblems
         case .repair(let isWhole):
             readPublishedAddresses()
             if isWhole { try await lookAgain() }
@@ -187,30 +177,19 @@ final class MemberNetworks: NodeNetworks {
         logger.warning("restored the firewall rules that another program had removed or changed")
     }
 
-    private func update(_ plan: NodePlan) async throws -> [OverlayProblem]? {
-        var found: [OverlayProblem]?
-        defer { tasks.names.declareServices() }
-        // First what must not wait: a task that leaves is stopped soon.
-        if let new = plan.balance {
-            found = await plane.setServices(
-                new.services,
-                unknown: new.unknown,
-                ports: new.ports,
-                limits: new.limits,
-                dead: new.dead
-            )
-        }
+    private func update(_ plan: NodePlan) async throws {
+        tasks.names.declareServices()
         if plane.tables.encryption.map({ $0.peers != plan.wireGuardPeers }) == true {
-            found = await plane.change { $0.encryption?.peers = plan.wireGuardPeers }
+            _ = await plane.change { $0.encryption?.peers = plan.wireGuardPeers }
         }
         await tasks.limitPorts()
-        found = await limitForwarding() ?? found
-        found = try await join(plan.mesh) ?? found
+        await limitForwarding()
+        try await join(plan.mesh)
         let isNew = plane.tables.containers.contains { container in
             plan.taskPorts[container.id].map { $0 != container.meshPorts } ?? false
         }
-        guard isNew else { return found }
-        return await plane.change { tables in
+        guard isNew else { return }
+        _ = await plane.change { tables in
             for place in tables.containers.indices {
                 let id = tables.containers[place].id
                 if let ports = plan.taskPorts[id] { tables.containers[place].meshPorts = ports }
@@ -219,23 +198,22 @@ final class MemberNetworks: NodeNetworks {
     }
 
     /// Lets published ports answer on this node.
-    private func join(_ mesh: RoutingMesh?) async throws -> [OverlayProblem]? {
+    private func join(_ mesh: RoutingMesh?) async throws {
         let (addresses, tables) = (around.overlay.value.publish, plane.tables)
-        if mesh == tables.mesh, addresses == tables.publishedAt { return nil }
+        if mesh == tables.mesh, addresses == tables.publishedAt { return }
         readPublishedAddresses()
-        let problems = await plane.setMesh(mesh, publishedAt: addresses)
-        guard let mesh else { return problems }
+        _ = await plane.setMesh(mesh, publishedAt: addresses)
+        guard let mesh else { return }
         // Containers answer to this address.
         let interface = ContainerLeg(network: mesh.network.id, address: mesh.address)
         try await tasks.tellOthers(of: meshKey, [interface])
-        return problems
     }
 
     /// Tells the data plane whether a machine that is no router may become one.
-    private func limitForwarding() async -> [OverlayProblem]? {
+    private func limitForwarding() async {
         let isLimited = around.overlay.value.limitsForwarding
-        if isLimited == plane.tables.limitsForwarding { return nil }
-        return await plane.change { $0.limitsForwarding = isLimited }
+        if isLimited == plane.tables.limitsForwarding { return }
+        _ = await plane.change { $0.limitsForwarding = isLimited }
     }
 
     // MARK: After each start
@@ -308,7 +286,7 @@ final class MemberNetworks: NodeNetworks {
 
     /// Tells the data plane of the containers that run; the interfaces of all others are removed.
     private func adopt(_ orders: NodeOrders, hasRebooted: Bool) async throws {
-        _ = await limitForwarding()
+        await limitForwarding()
         await prepareEncryption()
         try await followTunnel()
         let assignment = orders.assignment ?? Assignment()
@@ -321,11 +299,23 @@ final class MemberNetworks: NodeNetworks {
         }
         // The node may have run before in this process, with other containers.
         try await around.gossip.keepOwnPeers(of: containers.map { "\($0.id)" } + [meshKey])
-        _ = try await join(assignment.routingMesh)
+        try await join(assignment.routingMesh)
         let mesh = hasRebooted ? nil : assignment.routingMesh?.network
         let kept = (networks + [mesh].compactMap { $0 }).map { "\($0.id)" }
         try await around.loop.perform { [node] state in
-            state.followBackends(kept: kept) { node.post(.network(.backends($0))) }
+            var known: (records: Peers, peers: [OverlayID: [OverlayPeer]]) = ([:], [:])
+            state.followBackends(kept: kept) { all in
+                var peers: [OverlayID: [OverlayPeer]] = [:]
+                for (network, records) in all {
+                    guard let id = OverlayID(network) else { continue }
+                    let isKnown = known.records[network] == records
+                    peers[id] = isKnown ? known.peers[id] : records.compactMap { OverlayPeer($0) }
+                }
+                known = (all, peers)
+                node.post(.network(.peers(peers)))
+            } backends: {
+                node.post(.network(.backends($0)))
+            }
         }
         let problems = await plane.replace(networks: networks, containers: containers)
         if let problem = problems.first(where: { $0.subject == .gateway }) { throw problem }

@@ -46,7 +46,11 @@ final class TaskConnections: Sendable {
         self.around = around
         // Other daemons on this machine have networks too.
         let settings = DataPlaneSettings(scope: OverlayID("waggle-\("\(node.id)".prefix(8))"))
-        plane = DataPlane(settings) { [relay] in relay.update($0, isRepair: $1) }
+        plane = DataPlane(settings) { [relay] in
+            relay.update($0, isRepair: $1)
+        } observer: {
+            node.post(.network(.problems($0, lagging: $1)))
+        }
         folders = TaskFolders(of: node.id, in: around.runtimeDirectory)
         names = TaskNames(node, around)
         gates = Gates(stateDirectory: around.folder.stateDirectory)
@@ -65,9 +69,7 @@ final class TaskConnections: Sendable {
             wire: { [self] task, pid in try await wire(task, pid) },
             serve: { [self] task, pid in
                 guard let plan = plan(task) else { return }
-                let isNew = try await names.process(of: task.id) != pid
                 try await names.serve(plan, of: task.id, pid)
-                if isNew { plane.noteResolver(of: OverlayID(task.id)) }
             },
             place: { [self] task, node in
                 // A container that cannot be connected is not created.

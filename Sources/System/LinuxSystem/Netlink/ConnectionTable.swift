@@ -56,15 +56,13 @@ package struct TrackedConnection: Hashable, Sendable {
 extension NetlinkSocket {
     /// Forgets connections of the socket's namespace.
     ///
-    /// Their next packet is treated as that of a new connection.
+    /// Their next packet is treated as that of a new connection. The kernel looks for them among
+    /// those of all namespaces, which takes ten milliseconds and more.
     package func forgetConnections(
         where isOutdated: (TrackedConnection) -> Bool
     ) throws(NetlinkRefusal) {
-        // The kernel looks for them among those of all namespaces, which takes long.
-        let count = try send { $0.add(Number.connections, Number.count) }.first?[1]
-        if let count, count.allSatisfy({ $0 == 0 }) { return }
-        let all = try send { $0.add(Number.connections, Number.get, .dump) }
-        for part in all {
+        guard try hasConnections() else { return }
+        for part in try send({ $0.add(Number.connections, Number.get, .dump) }) {
             // A new connection with the same ports replaces a closed one, and may do so before it
             // is deleted here.
             if part[Number.details, Number.tcp, Number.tcpState]?.first == Number.timeWait {
@@ -75,6 +73,11 @@ extension NetlinkSocket {
             else { continue }
             try forget(key, id: part[Number.id])
         }
+    }
+
+    /// Whether the namespace tracks any connection; the answer comes at once.
+    package func hasConnections() throws(NetlinkRefusal) -> Bool {
+        try send { $0.add(Number.connections, Number.count) }.first?[1]?.bigEndian != 0
     }
 
     private func forget(_ key: ArraySlice<UInt8>, id: ArraySlice<UInt8>?) throws(NetlinkRefusal) {

@@ -17,7 +17,7 @@ package enum DeviceChange: Hashable, Sendable {
         /// With a router, that one is on this device's link, whatever its address.
         package var device: String?
         /// Nil for the main table; in any other one it replaces a route to the same destination.
-        package var table: UInt8?
+        package var table: UInt32?
 
         package init(to destination: CIDR? = nil, by router: IPv4Address? = nil) {
             self.destination = destination
@@ -27,9 +27,9 @@ package enum DeviceChange: Hashable, Sendable {
 
     /// A rule that chooses a routing table for IPv4 packets.
     package struct Rule: Hashable, Sendable {
-        let priority: UInt32
+        package let priority: UInt32
         /// Nil for the main table.
-        let table: UInt8?
+        package let table: UInt32?
         package var source: IPv4Address?
         package var incoming: String?
         package var mark: UInt32 = 0
@@ -38,7 +38,7 @@ package enum DeviceChange: Hashable, Sendable {
         /// Whether it is for the packets that do not match.
         package var isInverted = false
 
-        package init(priority: UInt32, table: UInt8?) {
+        package init(priority: UInt32, table: UInt32?) {
             self.priority = priority
             self.table = table
         }
@@ -67,6 +67,10 @@ package enum DeviceChange: Hashable, Sendable {
     case addRoute(Route)
     /// Adds a rule, unless it is there.
     case addRule(Rule)
+    /// Removes a route, unless it is gone.
+    case removeRoute(Route)
+    /// Removes a rule, unless it is gone.
+    case removeRule(Rule)
 
     /// What an error is about.
     var subject: String {
@@ -81,6 +85,8 @@ package enum DeviceChange: Hashable, Sendable {
         case .addAddress(let address, let bits, let device): "add \(address)/\(bits) to \(device)"
         case .addRoute(let route): "add the route to \(route.destination.map { "\($0)" } ?? "all")"
         case .addRule(let rule): "add routing rule \(rule.priority)"
+        case .removeRoute: "remove a route"
+        case .removeRule(let rule): "remove routing rule \(rule.priority)"
         }
     }
 }

@@ -9,107 +9,137 @@ private enum Number {
     static let addSet: UInt8 = 9
     static let addElements: UInt8 = 12
     static let setID: UInt16 = 10
-    static let exclusive = NetlinkMessages.Flags(rawValue: 0x200)
+    static let setLimits: UInt16 = 9
+    /// `NFTA_DYNSET_TIMEOUT` and `NFTA_EXTHDR_FLAGS`.
+    static let refusedZeros: [String: UInt16] = ["dynset": 6, "exthdr": 5]
+    static let isDynamic: UInt32 = 0x20
 }
 
-/// Loads the same table of nftables into many network namespaces, and runs `nft` only for the first.
+/// The tables of nftables that many network namespaces get; `nft` runs once for each.
 ///
-/// `nft` takes some milliseconds of CPU to start. The kernel describes a table in the messages that
-/// would create it, so these are kept and sent to the next namespace.
+/// It takes some milliseconds of CPU to start. The kernel describes a table in the messages that
+/// would create it, so these are kept and sent to each namespace.
 package final class FilterTemplates: Sendable {
-    /// The parts of one table, each with the kind of message that adds it.
-    private struct Copy {
-        var parts: [(kind: UInt8, attributes: [NetlinkPart])] = []
-        var port: UInt16?
-    }
-
-    /// More kinds of tables than a node has services; the cache starts anew beyond that.
-    private static let copiesMax = 256
+    /// More kinds of tables than a node has; the cache starts anew beyond that.
+    private static let countMax = 256
 
     private let table: String
-    private let copies = Mutex<[String: Copy]>([:])
+    private let known = Mutex<[String: FilterTemplate]>([:])
 
     /// `table`: its name in the family `ip`.
     package init(table: String) { self.table = table }
 
-    /// Replaces the table in the calling thread's namespace.
+    /// The table with these sets and chains, as `nft` reads them.
     ///
-    /// - Parameters:
-    ///   - key: Equal for tables that differ at most in `port`.
-    ///   - port: A port in the rules that is not also another of their values.
-    ///   - socket: A socket of this namespace; nil to open one.
-    ///   - nft: Replaces the table in one transaction.
-    /// - Throws: The error of `nft`.
-    package func load<Failure>(
-        _ key: String,
-        port: UInt16? = nil,
-        by socket: NetlinkSocket? = nil,
-        nft: () throws(Failure) -> Void
-    ) throws(Failure) {
-        guard let socket = socket ?? (try? NetlinkSocket()) else { return try nft() }
-        if let copy = copies.withLock({ $0[key] }) {
-            // The kernel refuses it if the table is there.
-            if (try? socket.changeFilter { put(copy, port: port, in: &$0) }) == nil { try nft() }
-            return
-        }
-        let before = try? socket.filterGeneration()
-        try nft()
-        // A container must not be able to add its own rules to those of others.
-        guard var copy = try? read(socket), let before,
-            (try? socket.filterGeneration()) == before &+ 1
-        else { return }
-        copy.port = port
-        copies.withLock { copies in
-            if copies.count >= Self.copiesMax { copies = [:] }
-            copies[key] = copy
+    /// It is loaded in an empty namespace, so no container can add rules to those of others.
+    package func template(of body: String) throws -> FilterTemplate {
+        try known.withLock { known in
+            if let template = known[body] { return template }
+            let template = try NetworkNamespace.insideNew { [table] in
+                Result {
+                    try Program.run("nft", ["-f", "-"], input: "table ip \(table) {\n\(body)\n}\n")
+                    return try FilterTemplate(table, from: NetlinkSocket())
+                }
+            }.get()
+            if known.count >= Self.countMax { known = [:] }
+            known[body] = template
+            return template
         }
     }
+}
 
-    private func read(_ socket: NetlinkSocket) throws(NetlinkRefusal) -> Copy {
-        let name = Array(table.utf8) + [0]
-        var copy = Copy()
-        /// `kept`: the attributes that describe an object, without its handle and counts.
-        func read(
-            _ kind: UInt8,
-            kept: [UInt16],
-            set: ArraySlice<UInt8>? = nil
-        ) throws(NetlinkRefusal) {
-            // The message that asks for objects has the number after the one that adds them.
-            let objects = try socket.send { request in
-                request.add(Number.tables, kind + 1, .dump) { message in
-                    message.put(1, table)
-                    if let set { message.put(2, set) }
-                }
-            }
-            for object in objects where object[1]?.elementsEqual(name) == true {
-                let attributes = NetlinkPart.attributes(in: object.bytes)
-                // The last message about a set has no elements.
-                if kind == Number.addElements, object[3]?.isEmpty != false { continue }
-                copy.parts.append((kind, attributes.filter { kept.contains($0.kind) }))
-            }
-        }
-        try read(Number.addChain, kept: [1, 3, 4, 5, 7])
-        try read(Number.addSet, kept: [1, 2, 3, 4, 5, 6, 7, 8, 9, 13])
-        for set in copy.parts where set.kind == Number.addSet {
+/// A table of nftables, as the messages that create it.
+package struct FilterTemplate: Sendable {
+    /// Stands in the rules for the port that `put` gets.
+    package static let anyPort: UInt16 = 40_000
+
+    private let table: String
+    /// Each with the kind of message that adds it.
+    private var parts: [(kind: UInt8, attributes: [NetlinkPart])] = []
+
+    fileprivate init(_ table: String, from socket: NetlinkSocket) throws(NetlinkRefusal) {
+        self.table = table
+        try read(Number.addChain, kept: [1, 3, 4, 5, 7], socket)
+        try read(Number.addSet, kept: [1, 2, 3, 4, 5, 6, 7, 8, 9, 13], socket)
+        for set in parts where set.kind == Number.addSet {
             let name = set.attributes.first { $0.kind == 2 }?.bytes
-            try read(Number.addElements, kept: [1, 2, 3], set: name)
+            try read(Number.addElements, kept: [1, 2, 3], set: name, socket)
         }
-        try read(Number.addRule, kept: [1, 2, 4, 7])
-        return copy
+        try read(Number.addRule, kept: [1, 2, 4, 7], socket)
     }
 
-    private func put(_ copy: Copy, port: UInt16?, in batch: inout NetlinkMessages) {
-        batch.add(Number.tables, Number.addTable, [.create, Number.exclusive]) { $0.put(1, table) }
-        for (place, part) in copy.parts.enumerated() {
-            batch.add(Number.tables, part.kind, [.create, .append]) { message in
-                for attribute in part.attributes {
-                    guard part.kind == Number.addRule, let old = copy.port, let port else {
-                        message.put(attribute.kind, attribute.bytes)
-                        continue
-                    }
-                    let bytes = Array(attribute.bytes)
-                    message.put(attribute.kind, Self.replacing(old, by: port, in: bytes))
+    /// `kept`: the attributes that describe an object, without its handle and counts.
+    private mutating func read(
+        _ kind: UInt8,
+        kept: [UInt16],
+        set: ArraySlice<UInt8>? = nil,
+        _ socket: NetlinkSocket
+    ) throws(NetlinkRefusal) {
+        // The message that asks for objects has the number after the one that adds them.
+        let objects = try socket.send { request in
+            request.add(Number.tables, kind + 1, .dump) { message in
+                message.put(1, table)
+                if let set { message.put(2, set) }
+            }
+        }
+        for object in objects {
+            // The last message about a set has no elements.
+            if kind == Number.addElements, object[3]?.isEmpty != false { continue }
+            var all = NetlinkPart.attributes(in: object.bytes).filter { kept.contains($0.kind) }
+            // Named, the kernel's own limit for such a set would reserve a megabyte.
+            if kind == Number.addSet, (object[3]?.bigEndian ?? 0) & Number.isDynamic != 0 {
+                all.removeAll { $0.kind == Number.setLimits }
+            }
+            if kind == Number.addRule { all = all.map { $0.kind == 4 ? Self.accepted($0) : $0 } }
+            parts.append((kind, all))
+        }
+    }
+
+    /// A rule's expressions without the zeros that the kernel shows, but refuses.
+    private static func accepted(_ expressions: NetlinkPart) -> NetlinkPart {
+        var list = NetlinkMessages(sequence: 0)
+        for expression in NetlinkPart.attributes(in: expressions.bytes) {
+            let name = expression[1]?.text ?? ""
+            list.putExpression(name) { body in
+                for part in NetlinkPart.attributes(in: expression[2] ?? [])
+                where part.kind != Number.refusedZeros[name]
+                    || part.bytes.contains(where: { $0 != 0 })
+                {
+                    body.put(part.kind, part.bytes)
                 }
+            }
+        }
+        return NetlinkPart(kind: expressions.kind, bytes: list.bytes[...])
+    }
+
+    /// Replaces the table; `sizes` has other limits for sets, by their names.
+    package func put(
+        port: UInt16? = nil,
+        sizes: [String: Int] = [:],
+        in batch: inout NetlinkMessages
+    ) {
+        // Only a table that is there can be deleted.
+        batch.add(Number.tables, Number.addTable, .create) { $0.put(1, table) }
+        batch.deleteTable(table)
+        batch.add(Number.tables, Number.addTable, .create) { $0.put(1, table) }
+        for (place, part) in parts.enumerated() {
+            batch.add(Number.tables, part.kind, [.create, .append]) { message in
+                var size: Int?
+                for attribute in part.attributes {
+                    if part.kind == Number.addSet, attribute.kind == 2 {
+                        size = sizes[attribute.bytes.text]
+                    }
+                    if part.kind == Number.addRule, let port {
+                        let bytes = Array(attribute.bytes)
+                        message.put(
+                            attribute.kind,
+                            Self.replacing(Self.anyPort, by: port, in: bytes)
+                        )
+                    } else if size == nil || attribute.kind != Number.setLimits {
+                        message.put(attribute.kind, attribute.bytes)
+                    }
+                }
+                if let size { message.nest(Number.setLimits) { $0.put(1, UInt32(size)) } }
                 if part.kind == Number.addSet { message.put(Number.setID, UInt32(place + 1)) }
             }
         }

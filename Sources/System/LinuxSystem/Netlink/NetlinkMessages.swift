@@ -25,7 +25,10 @@ package struct NetlinkMessages: Sendable {
     /// The number of the next message.
     private(set) var sequence: UInt32
 
-    package init(sequence: UInt32) { self.sequence = sequence }
+    package init(sequence: UInt32) {
+        self.sequence = sequence
+        bytes.reserveCapacity(512)
+    }
 
     /// Adds a message of the packet filter.
     ///
@@ -73,6 +76,14 @@ package struct NetlinkMessages: Sendable {
         append(value.bigEndian)
     }
 
+    /// Adds a number in the machine's order.
+    mutating func put(_ attribute: UInt16, native value: some FixedWidthInteger) {
+        append(UInt16(4 + value.bitWidth / 8))
+        append(attribute)
+        append(value)
+        while bytes.count % 4 != 0 { bytes.append(0) }
+    }
+
     /// Adds text with a zero at its end.
     package mutating func put(_ attribute: UInt16, _ text: String) {
         put(attribute, Array(text.utf8) + [0])
@@ -109,17 +120,15 @@ package struct NetlinkPart: Sendable {
     /// A message's type; an attribute's without its flags.
     package let kind: UInt16
     package let bytes: ArraySlice<UInt8>
+    /// The four bytes of a message's body that come before `bytes`, in the machine's order.
+    var family: UInt32 = 0
 
     /// The attributes in `bytes`, up to the first that is damaged.
     package static func attributes(in bytes: ArraySlice<UInt8>) -> [NetlinkPart] {
         var parts: [NetlinkPart] = []
-        var rest = bytes
-        while let length = rest.number(at: 0, bytes: 2), let kind = rest.number(at: 2, bytes: 2),
-            length >= 4, length <= rest.count
-        {
-            let value = rest.dropFirst(4).prefix(Int(length) - 4)
-            parts.append(NetlinkPart(kind: UInt16(kind & 0x3fff), bytes: value))
-            rest = rest.dropFirst((Int(length) + 3) & ~3)
+        var start = 0
+        while let (kind, range) = bytes.attribute(at: &start) {
+            parts.append(NetlinkPart(kind: kind, bytes: bytes[range]))
         }
         return parts
     }
@@ -127,13 +136,21 @@ package struct NetlinkPart: Sendable {
     /// The value of the first attribute that these types lead to, from the outside in.
     package subscript(_ path: UInt16...) -> ArraySlice<UInt8>? {
         var bytes = bytes
-        for kind in path {
-            guard let part = Self.attributes(in: bytes).first(where: { $0.kind == kind }) else {
-                return nil
+        for wanted in path {
+            var start = 0
+            while true {
+                guard let (kind, range) = bytes.attribute(at: &start) else { return nil }
+                if kind != wanted { continue }
+                bytes = bytes[range]
+                break
             }
-            bytes = part.bytes
         }
         return bytes
+    }
+
+    /// The attributes of a message whose header has so many more bytes.
+    func after(_ count: Int) -> NetlinkPart {
+        NetlinkPart(kind: kind, bytes: bytes.dropFirst(count))
     }
 }
 
@@ -141,6 +158,26 @@ extension ArraySlice<UInt8> {
     /// A number in the machine's order; nil beyond the end.
     func number(at place: Int, bytes count: Int) -> UInt32? {
         guard place + count <= self.count else { return nil }
-        return dropFirst(place).prefix(count).reversed().reduce(0) { $0 << 8 | UInt32($1) }
+        var (value, left) = (UInt32(0), count)
+        while left > 0 {
+            left -= 1
+            value = value << 8 | UInt32(self[startIndex + place + left])
+        }
+        return value
+    }
+
+    /// Four bytes in the machine's order.
+    package var native: UInt32 { number(at: 0, bytes: 4) ?? 0 }
+    /// Up to four bytes in network order.
+    package var bigEndian: UInt32 { reduce(0) { $0 << 8 | UInt32($1) } }
+    var text: String { String(decoding: prefix { $0 != 0 }, as: UTF8.self) }
+
+    /// Reads the attribute at an offset, and moves that to the next one.
+    fileprivate func attribute(at start: inout Int) -> (kind: UInt16, value: Range<Int>)? {
+        guard let head = number(at: start, bytes: 4) else { return nil }
+        let (length, first) = (Int(head & 0xffff), startIndex + start)
+        guard length >= 4, first + length <= endIndex else { return nil }
+        start += (length + 3) & ~3
+        return (UInt16(head >> 16 & 0x3fff), first + 4..<first + length)
     }
 }

@@ -1,4 +1,4 @@
-import Base
+package import Base
 import Glibc
 
 /// Numbers of `linux/rtnetlink.h`, `linux/if_link.h`, `linux/if_addr.h` and `linux/fib_rules.h`.
@@ -8,7 +8,12 @@ private enum Number {
         static let removedLink: UInt16 = 17
         static let address: UInt16 = 20
         static let route: UInt16 = 24
+        static let removedRoute: UInt16 = 25
         static let rule: UInt16 = 32
+        static let removedRule: UInt16 = 33
+        static let getLinks: UInt16 = 18
+        static let getAddresses: UInt16 = 22
+        static let getRules: UInt16 = 34
     }
 
     enum Link {
@@ -19,6 +24,8 @@ private enum Number {
         static let info: UInt16 = 18
         static let alias: UInt16 = 20
         static let namespace: UInt16 = 28
+        static let details: UInt16 = 29
+        static let withoutStatistics: UInt32 = 8
         static let isUp: UInt32 = 1
     }
 
@@ -49,7 +56,9 @@ private enum Number {
         static let destination: UInt16 = 1
         static let device: UInt16 = 4
         static let router: UInt16 = 5
-        static let mainTable: UInt8 = 254
+        /// The same attribute for a rule.
+        static let table: UInt16 = 15
+        static let mainTable: UInt32 = 254
         /// The origin that `ip` gives its routes.
         static let boot: UInt8 = 3
         static let linkScope: UInt8 = 253
@@ -80,6 +89,8 @@ extension NetlinkSocket {
         } catch {
             if case .remove = change, error.error.code == ENODEV { return }
             if case .addRule = change, error.error.code == EEXIST { return }
+            if case .removeRoute = change, error.error.code == ESRCH { return }
+            if case .removeRule = change, error.isMissing { return }
             throw error.about(change.subject)
         }
     }
@@ -137,8 +148,12 @@ extension NetlinkSocket {
                 }
             }
         case .addAddress(let address, let bits, let device): try add(address, bits, to: device)
-        case .addRoute(let route): try add(route)
-        case .addRule(let rule): try add(rule)
+        case .addRoute(let route):
+            let flags = route.table == nil ? Number.new : [.create, .replace]
+            try send(Number.Message.route, flags, route)
+        case .removeRoute(let route): try send(Number.Message.removedRoute, [], route)
+        case .addRule(let rule): try send(Number.Message.rule, Number.new, rule)
+        case .removeRule(let rule): try send(Number.Message.removedRule, [], rule)
         }
     }
 
@@ -181,17 +196,22 @@ extension NetlinkSocket {
         }
     }
 
-    private func add(_ route: DeviceChange.Route) throws(NetlinkRefusal) {
+    private func send(
+        _ kind: UInt16,
+        _ flags: NetlinkMessages.Flags,
+        _ route: DeviceChange.Route
+    ) throws(NetlinkRefusal) {
         var device: UInt32?
         if let name = route.device { device = try number(of: name) }
         let bits = UInt8(route.destination?.prefixBits ?? 0)
         let table = route.table ?? Number.Route.mainTable
         let scope = route.router == nil ? Number.Route.linkScope : 0
         try send { batch in
-            batch.add(Number.Message.route, route.table == nil ? Number.new : [.create, .replace]) {
+            batch.add(kind, flags) {
                 $0.append([Number.version4, bits, 0, 0][...])
-                $0.append([table, Number.Route.boot, scope, Number.Route.unicast][...])
+                $0.append([0, Number.Route.boot, scope, Number.Route.unicast][...])
                 $0.append(route.router != nil && device != nil ? Number.Route.isOnLink : 0)
+                $0.put(Number.Route.table, native: table)
                 if case .v4(let network)? = route.destination?.network {
                     $0.put(Number.Route.destination, network.value)
                 }
@@ -201,13 +221,18 @@ extension NetlinkSocket {
         }
     }
 
-    private func add(_ rule: DeviceChange.Rule) throws(NetlinkRefusal) {
+    private func send(
+        _ kind: UInt16,
+        _ flags: NetlinkMessages.Flags,
+        _ rule: DeviceChange.Rule
+    ) throws(NetlinkRefusal) {
         let table = rule.table ?? Number.Route.mainTable
         try send { batch in
-            batch.add(Number.Message.rule, Number.new) { message in
+            batch.add(kind, flags) { message in
                 message.append([Number.version4, 0, rule.source == nil ? 0 : 32, 0][...])
-                message.append([table, 0, 0, Number.Rule.lookUp][...])
+                message.append([0, 0, 0, Number.Rule.lookUp][...])
                 message.append(rule.isInverted ? Number.Rule.isInverted : 0)
+                message.put(Number.Route.table, native: table)
                 message.put(Number.Rule.priority, native: rule.priority)
                 if let source = rule.source { message.put(Number.Rule.source, source.value) }
                 if let incoming = rule.incoming { message.put(Number.Rule.incoming, incoming) }
@@ -219,18 +244,96 @@ extension NetlinkSocket {
     }
 }
 
+/// An interface as the kernel shows it.
+package struct KernelLink: Sendable {
+    package let index: Int
+    package let name: String
+    /// Such as `bridge` or `veth`; empty for hardware.
+    package let kind: String
+    package let alias: String
+    package let mtu: Int
+    package let isUp: Bool
+    /// The index of the bridge that it is a port of.
+    package let bridge: Int?
+    package let isIsolated: Bool
+    package fileprivate(set) var addresses: [(address: IPv4Address, prefixBits: Int)] = []
+
+    fileprivate init(_ message: NetlinkPart) {
+        let link = message.after(12)
+        index = Int(message.bytes.native)
+        name = link[Number.Link.name]?.text ?? ""
+        kind = link[Number.Link.info, Number.Info.kind]?.text ?? ""
+        alias = link[Number.Link.alias]?.text ?? ""
+        mtu = Int(link[Number.Link.mtu]?.native ?? 0)
+        isUp = message.bytes.dropFirst(4).native & Number.Link.isUp != 0
+        bridge = link[Number.Link.bridge].map { Int($0.native) }
+        let option = DeviceChange.PortOption.isolated.rawValue
+        isIsolated = link[Number.Link.info, Number.Info.portData, option]?.first == 1
+    }
+}
+
+/// What `ip` would show of the socket's namespace.
+extension NetlinkSocket {
+    /// All interfaces with their IPv4 addresses.
+    package func links() throws(NetlinkRefusal) -> [KernelLink] {
+        var addresses: [Int: [(IPv4Address, Int)]] = [:]
+        for message in try dump(Number.Message.getAddresses, words: 2) {
+            guard let local = message.after(4)[Number.Address.local] else { continue }
+            addresses[Int(message.bytes.native), default: []]
+                .append((IPv4Address(local.bigEndian), Int(message.family >> 8 & 0xff)))
+        }
+        return try send { batch in
+            batch.add(Number.Message.getLinks, .dump) { message in
+                for _ in 0..<4 { message.append(UInt32(0)) }
+                message.put(Number.Link.details, native: Number.Link.withoutStatistics)
+            }
+        }.map { message in
+            var link = KernelLink(message)
+            link.addresses = addresses[link.index] ?? []
+            return link
+        }
+    }
+
+    /// One interface without its addresses; nil if it is not there.
+    package func link(named name: String) throws(NetlinkRefusal) -> KernelLink? {
+        do throws(NetlinkRefusal) {
+            return try send { $0.add(Number.Message.getLinks, []) { $0.appendLink(name) } }
+                .first.map(KernelLink.init)
+        } catch  where error.error.code == ENODEV {
+            return nil
+        }
+    }
+
+    /// The routing rules for IPv4, with their tables and marks.
+    package func rules() throws(NetlinkRefusal) -> [DeviceChange.Rule] {
+        try dump(Number.Message.getRules, words: 3).map { message in
+            let shown = message.after(8)
+            var rule = DeviceChange.Rule(
+                priority: shown[Number.Rule.priority]?.native ?? 0,
+                table: shown[Number.Route.table]?.native
+            )
+            rule.mark = shown[Number.Rule.mark]?.native ?? 0
+            rule.mask = shown[Number.Rule.mask]?.native ?? 0
+            rule.isInverted = message.bytes.dropFirst(4).native & Number.Rule.isInverted != 0
+            return rule
+        }
+    }
+
+    /// All objects of a kind for IPv4; `words`: the length of the request's header.
+    func dump(_ kind: UInt16, words: Int) throws(NetlinkRefusal) -> [NetlinkPart] {
+        try send { batch in
+            batch.add(kind, .dump) { message in
+                for word in 0..<words { message.append(UInt32(word == 0 ? Number.version4 : 0)) }
+            }
+        }
+    }
+}
+
 extension NetlinkMessages {
     /// Adds `ifinfomsg` and the device's name; `raising` has the flags to set.
     fileprivate mutating func appendLink(_ name: String, index: Int = 0, raising: UInt32 = 0) {
         for value in [0, UInt32(index), raising, raising] { append(value) }
         put(Number.Link.name, name)
-    }
-
-    /// Adds a number in the machine's order.
-    fileprivate mutating func put(_ attribute: UInt16, native value: some FixedWidthInteger) {
-        var number = NetlinkMessages(sequence: 0)
-        number.append(value)
-        put(attribute, number.bytes)
     }
 
     /// Adds the kind of a new device, and the attributes of that kind.

@@ -9,6 +9,8 @@ package struct NetlinkRefusal: Error, Hashable, Sendable, CustomStringConvertibl
 
     /// The object to remove is gone.
     package var isMissing: Bool { error.code == ENOENT }
+    /// Another program has changed the packet filter since the generation that was named.
+    package var isOutdated: Bool { error.code == ERESTART }
     /// The kernel is too old, or was built without a part that the message needs.
     package var isUnsupported: Bool { error.code == EOPNOTSUPP }
 
@@ -33,6 +35,8 @@ package final class NetlinkSocket: Sendable {
     private static let wanted: [Int32] = [10, 11]
     /// Enough for any message of the kernel (netlink(7)).
     private static let answerBytesMax = 1 << 15
+    /// For all answers to one request; enough for a million connections.
+    private static let totalBytesMax = 1 << 28
 
     private let descriptor: Descriptor
     /// The number of the next message; held until its answers are read.
@@ -53,6 +57,13 @@ package final class NetlinkSocket: Sendable {
         var size: Int32 = 1 << 26
         for buffer in [SO_SNDBUFFORCE, SO_RCVBUFFORCE] {
             _ = unsafe setsockopt(raw, SOL_SOCKET, buffer, &size, socklen_t(4))
+        }
+    }
+
+    /// Opens another socket in this one's namespace, for work that this one must not wait for.
+    package func another() throws(SystemError) -> NetlinkSocket {
+        try NetworkNamespace.inside(NetworkNamespace.descriptor(of: descriptor.raw)) {
+            () throws(SystemError) in try NetlinkSocket()
         }
     }
 
@@ -87,8 +98,15 @@ package final class NetlinkSocket: Sendable {
                 throw NetlinkRefusal(error: .last("send AF_NETLINK"), reason: nil)
             }
             var answers = Answers()
+            var size = 0
             while let answer = try receive() {
+                size += answer.count
+                // The rest is still read, or the socket would take no other request.
+                if size > Self.totalBytesMax { continue }
                 answers.add(answer[...], first: first, count: next &- first)
+            }
+            if size > Self.totalBytesMax {
+                throw NetlinkRefusal(error: SystemError("netlink", code: EMSGSIZE), reason: nil)
             }
             return answers
         }
@@ -101,11 +119,10 @@ package final class NetlinkSocket: Sendable {
         let answer = unsafe [UInt8](unsafeUninitializedCapacity: size) { buffer, count in
             let start = buffer.baseAddress
             let received = unsafe recv(descriptor.raw, start, size, Int32(MSG_DONTWAIT))
-            if received < 0 { failure = .last("recv AF_NETLINK") }
+            if received < 0, errno != EAGAIN { failure = .last("recv AF_NETLINK") }
             count = max(0, received)
         }
-        guard let failure else { return answer }
-        if failure.isTryAgain { return nil }
+        guard let failure else { return answer.isEmpty ? nil : answer }
         throw NetlinkRefusal(error: failure, reason: nil)
     }
 }
@@ -127,7 +144,9 @@ extension NetlinkSocket.Answers {
                 if let refusal = Self.refusal(body) { refusals.append((Int(place), refusal)) }
             } else if place < count, kind > Self.errorKind + 1 {
                 let attributes = body.dropFirst(NetlinkMessages.familyBytes)
-                objects.append(NetlinkPart(kind: UInt16(kind), bytes: attributes))
+                objects.append(
+                    NetlinkPart(kind: UInt16(kind), bytes: attributes, family: body.native)
+                )
             }
             rest = rest.dropFirst((Int(length) + 3) & ~3)
         }

@@ -3,6 +3,7 @@ private enum Number {
     static let tables: UInt8 = 10
     static let deleteTable: UInt8 = 2
     static let addElements: UInt8 = 12
+    static let getElements: UInt8 = 13
     static let deleteElements: UInt8 = 14
     static let getGeneration: UInt8 = 16
     static let batchBegin: UInt8 = 16
@@ -41,7 +42,7 @@ extension NetlinkSocket {
     }
 }
 
-/// A map of nftables in a table of the family `ip`.
+/// A map or a set of nftables in a table of the family `ip`.
 package struct FilterMap: Sendable {
     /// The value of an element.
     package enum Value: Sendable {
@@ -68,14 +69,58 @@ package struct FilterMap: Sendable {
             message.nest(2) { data in
                 switch element.value {
                 case .bytes(let bytes): data.put(1, bytes)
-                case .chain(let chain):
-                    data.nest(2) { verdict in
-                        verdict.put(1, UInt32(bitPattern: Number.goto))
-                        verdict.put(2, chain)
-                    }
+                case .chain(let chain): data.putVerdict(goto: chain)
                 }
             }
         }
+    }
+
+    /// Adds elements to a set.
+    package func add(keys: [[UInt8]], _ batch: inout NetlinkMessages) {
+        change(keys, Number.addElements, .create, &batch) { key, message in
+            message.nest(1) { $0.put(1, key) }
+        }
+    }
+
+    /// All elements, with empty values for those of a set; nil if the map is not there.
+    package func elements(
+        _ socket: NetlinkSocket
+    ) throws(NetlinkRefusal) -> [(key: ArraySlice<UInt8>, value: Value)]? {
+        let parts: [NetlinkPart]
+        do throws(NetlinkRefusal) {
+            parts = try socket.send { batch in
+                batch.add(Number.tables, Number.getElements, .dump) { message in
+                    message.put(1, table)
+                    message.put(2, name)
+                }
+            }
+        } catch  where error.isMissing {
+            return nil
+        }
+        return parts.flatMap { NetlinkPart.attributes(in: $0[3] ?? []) }.map { element in
+            let chain = element[2, 2, 2].map { Value.chain($0.text) }
+            return (element[1, 1] ?? [], chain ?? .bytes(Array(element[2, 1] ?? [])))
+        }
+    }
+
+    /// Those of the keys that are there.
+    package func present(
+        _ keys: [[UInt8]],
+        _ socket: NetlinkSocket
+    ) throws(NetlinkRefusal) -> [[UInt8]] {
+        if keys.isEmpty { return [] }
+        let answers = try socket.exchange { batch in
+            // The kernel ends a message at the first key that is missing.
+            for key in keys {
+                change([key], Number.getElements, [], &batch) { key, message in
+                    message.nest(1) { $0.put(1, key) }
+                }
+            }
+        }
+        if let other = answers.refusals.first(where: { !$0.refusal.isMissing }) {
+            throw other.refusal
+        }
+        return answers.objects.map { Array($0[3, 1, 1, 1] ?? []) }
     }
 
     /// Removes the elements with these keys.
@@ -106,6 +151,13 @@ package struct FilterMap: Sendable {
 }
 
 extension NetlinkMessages {
+    mutating func putVerdict(goto chain: String) {
+        nest(2) { verdict in
+            verdict.put(1, UInt32(bitPattern: Number.goto))
+            verdict.put(2, chain)
+        }
+    }
+
     /// Removes a table of the family `ip`.
     package mutating func deleteTable(_ name: String) {
         add(Number.tables, Number.deleteTable) { $0.put(1, name) }

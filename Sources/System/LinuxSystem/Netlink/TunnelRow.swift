@@ -6,11 +6,13 @@ private enum Number {
     static let deviceName: UInt16 = 3
     static let row: UInt16 = 28
     static let removedRow: UInt16 = 29
+    static let getRows: UInt16 = 30
     static let rowAddress: UInt16 = 1
     static let rowHardware: UInt16 = 2
     static let version4: UInt8 = 2
     static let bridge: UInt8 = 7
     static let isPermanent: UInt16 = 0x80
+    static let hasNoTimer: UInt16 = 0x40
     /// The row neither expires nor follows the frames that arrive.
     static let isStatic: UInt16 = 0x42
     static let ofDevice: UInt8 = 2
@@ -86,6 +88,40 @@ extension NetlinkSocket {
         for (place, refusal) in answers.refusals where !messages[place].row.isDone(refusal) {
             throw refusal.about("\(tunnel): \(messages[place].row)")
         }
+    }
+
+    /// The rows of a tunnel that never expire.
+    ///
+    /// A hardware address has two rows, one of the tunnel and one of the bridge. If one is missing,
+    /// its node is nil.
+    package func rows(of tunnel: KernelLink) throws(NetlinkRefusal) -> [TunnelRow] {
+        func read(
+            _ messages: [NetlinkPart],
+            isPermanent: Bool
+        ) -> [(hardware: [UInt8], address: IPv4Address?)] {
+            messages.compactMap { message in
+                let state = UInt16(message.bytes.number(at: 4, bytes: 2) ?? 0)
+                let kind = state & (Number.isPermanent | Number.hasNoTimer)
+                guard message.bytes.native == tunnel.index,
+                    kind == (isPermanent ? Number.isPermanent : Number.hasNoTimer),
+                    let hardware = message.after(8)[Number.rowHardware]
+                else { return nil }
+                let address = message.after(8)[Number.rowAddress]
+                return (Array(hardware), address.map { IPv4Address($0.bigEndian) })
+            }
+        }
+        let neighbours = read(try dump(Number.getRows, words: 3), isPermanent: true)
+        let nodes = try send { batch in
+            batch.add(Number.getRows, .dump) { message in
+                for word in [Int(Number.bridge), tunnel.index, 0, 0] {
+                    message.append(UInt32(word))
+                }
+            }
+        }
+        return neighbours.compactMap { row in row.address.map { .neighbour($0, row.hardware) } }
+            + Dictionary(grouping: read(nodes, isPermanent: false), by: \.hardware).map {
+                .node($1.count == 2 ? $1.compactMap(\.address).first : nil, of: $0)
+            }
     }
 
     /// The number of a device, which the name has only in the socket's namespace.

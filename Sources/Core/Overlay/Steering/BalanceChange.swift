@@ -2,20 +2,22 @@ package import Base
 
 /// The elements of a packet filter's maps that change together.
 package struct BalanceChange: Hashable, Sendable {
-    package let services: MapChange<IPv4Address>
-    package let ports: MapChange<NodePort>
+    package internal(set) var services = MapChange<IPv4Address>()
+    package internal(set) var ports = MapChange<NodePort>()
+
+    /// Changes nothing.
+    package init() {}
 
     package init(from old: Balance, to new: Balance) {
         services = MapChange(from: old.services, to: new.services)
         ports = MapChange(from: old.ports, to: new.ports)
     }
 
-    var isEmpty: Bool { services.isEmpty && ports.isEmpty }
+    package var isEmpty: Bool { services.isEmpty && ports.isEmpty }
 
-    /// Whether a service has more backends than there are rules for.
-    func exceeds(_ capacity: Int) -> Bool {
-        services.addedChoices.contains { $0.count > capacity }
-            || ports.addedChoices.contains { $0.count > capacity }
+    /// The numbers of backends for which the filter needs a rule.
+    package var counts: [Int] {
+        services.addedChoices.map(\.count) + ports.addedChoices.map(\.count)
     }
 }
 
@@ -40,6 +42,8 @@ package struct MapChange<Service: Hashable & Sendable>: Hashable, Sendable {
     package private(set) var addedBackends: [Backend] = []
     package private(set) var addedChoices: [Choice] = []
 
+    init() {}
+
     package init(from old: [Service: [IPv4Address]] = [:], to new: [Service: [IPv4Address]]) {
         var keptCount = 0
         // Mostly both have the same services in the same order, which spares looking them up.
@@ -61,6 +65,30 @@ package struct MapChange<Service: Hashable & Sendable>: Hashable, Sendable {
     var isEmpty: Bool {
         removedChoices.isEmpty && removedBackends.isEmpty && addedBackends.isEmpty
             && addedChoices.isEmpty
+    }
+
+    /// The backends that a service no longer has.
+    var left: Set<IPv4Address> {
+        func place(_ row: Backend) -> Backend {
+            Backend(service: row.service, number: 0, address: row.address)
+        }
+        let moved = Set(addedBackends.map(place))
+        return Set(removedBackends.filter { !moved.contains(place($0)) }.map(\.address))
+    }
+
+    /// The services that are new.
+    var appeared: [Service] {
+        let known = Set(removedChoices.map(\.service))
+        return addedChoices.map(\.service).filter { !known.contains($0) }
+    }
+
+    /// Adds the change of other services.
+    mutating func append(_ other: MapChange) {
+        if isEmpty { return self = other }
+        removedChoices += other.removedChoices
+        removedBackends += other.removedBackends
+        addedBackends += other.addedBackends
+        addedChoices += other.addedChoices
     }
 
     private mutating func change(

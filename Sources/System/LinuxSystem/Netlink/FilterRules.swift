@@ -13,6 +13,12 @@ private enum Number {
     static let isEqual: UInt32 = 0
     static let isDifferent: UInt32 = 1
     static let linkHeader: UInt32 = 0
+    static let transportHeader: UInt32 = 2
+    static let verdict: UInt32 = 0
+    static let priority: UInt32 = 2
+    static let transport: UInt32 = 16
+    static let random: UInt32 = 1
+    static let hasPort: UInt32 = 2
 }
 
 /// Where a chain gets its packets.
@@ -30,7 +36,13 @@ private struct Hook {
     }
 }
 
-extension NetlinkSocket {
+/// Rules of nftables that are written without `nft`.
+extension NetlinkMessages {
+    /// The tables of `keepReplyPath`.
+    package static func replyTables(_ table: String) -> [WatchedTables.Table] {
+        [(Hook.prerouting.family, "\(table)_replies"), (Hook.egress(of: "").family, table)]
+    }
+
     /// Sends replies to the hardware address from which their connection came in by the device.
     ///
     /// One rule copies the last four bytes of that address to the connection's mark, another one
@@ -39,19 +51,78 @@ extension NetlinkSocket {
     ///
     /// Replaces the tables `ip TABLE_replies` and `netdev TABLE`. Linux before 5.16 refuses it with
     /// `isUnsupported`.
-    package func keepReplyPath(device: String, table: String) throws(NetlinkRefusal) {
-        try changeFilter { batch in
-            batch.replace("\(table)_replies", chain: "from_mesh", at: .prerouting) {
-                $0.putSourceToMark(device: device)
+    package mutating func keepReplyPath(device: String, table: String) {
+        replace("\(table)_replies", chain: "from_mesh", at: .prerouting) {
+            $0.putSourceToMark(device: device)
+        }
+        replace(table, chain: "to_mesh", at: .egress(of: device)) { $0.putMarkToDestination() }
+    }
+
+    /// Adds a chain with the rule `meta priority set numgen random mod COUNT goto NEXT`.
+    package mutating func addDraw(_ chain: String, of count: Int, next: String, table: String) {
+        add(Number.tables, Number.addChain, .create) { message in
+            message.put(1, table)
+            message.put(3, chain)
+        }
+        addRule(to: chain, of: table) { rule in
+            rule.putExpression("numgen") { draw in
+                draw.put(1, Number.register)
+                draw.put(2, UInt32(count))
+                draw.put(3, Number.random)
             }
-            batch.replace(table, chain: "to_mesh", at: .egress(of: device)) {
-                $0.putMarkToDestination()
+            rule.putExpression("meta") { write in
+                write.put(2, Number.priority)
+                write.put(3, Number.register)
+            }
+            rule.putExpression("immediate") { verdict in
+                verdict.put(1, Number.verdict)
+                verdict.nest(2) { $0.putVerdict(goto: next) }
             }
         }
     }
-}
 
-extension NetlinkMessages {
+    /// Adds the rule `meta l4proto TRANSPORT th dport PORT redirect to :TARGET`.
+    package mutating func addRedirect(
+        _ transport: UInt8,
+        _ port: UInt16,
+        to target: UInt16,
+        chain: String,
+        table: String
+    ) {
+        addRule(to: chain, of: table) { rule in
+            rule.putLoad("meta", key: Number.transport)
+            rule.putComparison(Number.isEqual, [transport])
+            rule.putExpression("payload") { load in
+                load.put(1, Number.register)
+                load.put(2, Number.transportHeader)
+                // The header's second two bytes.
+                load.put(3, UInt32(2))
+                load.put(4, UInt32(2))
+            }
+            rule.putComparison(Number.isEqual, [UInt8(port >> 8), UInt8(port & 0xff)])
+            rule.putExpression("immediate") { load in
+                load.put(1, Number.register)
+                load.nest(2) { $0.put(1, native: target.bigEndian) }
+            }
+            rule.putExpression("redir") { redirect in
+                redirect.put(1, Number.register)
+                redirect.put(3, Number.hasPort)
+            }
+        }
+    }
+
+    private mutating func addRule(
+        to chain: String,
+        of table: String,
+        _ rule: (inout NetlinkMessages) -> Void
+    ) {
+        add(Number.tables, Number.addRule, [.create, .append]) { message in
+            message.put(1, table)
+            message.put(2, chain)
+            message.nest(4, rule)
+        }
+    }
+
     /// Replaces a table by one with a single chain and rule.
     fileprivate mutating func replace(
         _ table: String,
@@ -130,7 +201,7 @@ extension NetlinkMessages {
         }
     }
 
-    private mutating func putExpression(
+    mutating func putExpression(
         _ name: String,
         _ body: (inout NetlinkMessages) -> Void
     ) {

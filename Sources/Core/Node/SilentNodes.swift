@@ -1,0 +1,57 @@
+import Base
+import Overlay
+import SwarmCore
+
+/// Decides which nodes keep their connections although gossip's tables lack their containers.
+///
+/// Gossip gives up on a node after some seconds, while TCP outlasts minutes. So its verdict only
+/// steers new connections. Open ones end when the managers mark the node as down or remove it.
+struct SilentNodes: Sendable {
+    /// How long a node is spared while no manager can say that it is down, in milliseconds.
+    private static let unknownLimit: UInt64 = 120_000
+    /// How long the tables of a node that is back may take to arrive.
+    private static let returnLimit: UInt64 = 10_000
+
+    /// The nodes that have any container in the tables.
+    private var heard: Set<IPv4Address> = []
+    private var nodes: [IPv4Address: (isHeard: Bool, since: Moment)] = [:]
+    /// Nil while this node has a session with the leader.
+    private var leaderLostAt: Moment? = .zero
+    /// When `spared` may have another result.
+    private(set) var nextReview = Moment.distantFuture
+
+    mutating func note(_ containers: [OverlayID: [OverlayPeer]]) {
+        // Unordered: the result is a set.
+        heard = Set(containers.values.joined().lazy.map(\.node))
+    }
+
+    /// Returns whether that is news.
+    mutating func note(hasLeader: Bool, at now: Moment) -> Bool {
+        if hasLeader == (leaderLostAt == nil) { return false }
+        leaderLostAt = hasLeader ? nil : now
+        return true
+    }
+
+    /// The nodes to spare, by their data path addresses.
+    mutating func spared(in assignment: Assignment, at now: Moment) -> Set<IPv4Address> {
+        let old = nodes
+        var spared: Set<IPv4Address> = []
+        (nodes, nextReview) = ([:], .distantFuture)
+        for (_, peer) in assignment.peers where peer.presence != .down {
+            guard let address = IPv4Address(peer.address) else { continue }
+            let isHeard = heard.contains(address)
+            let since = old[address].flatMap { $0.isHeard == isHeard ? $0.since : nil } ?? now
+            nodes[address] = (isHeard, since)
+            let unknownSince =
+                peer.presence == .unknown ? since : leaderLostAt.map { max($0, since) }
+            let end =
+                isHeard
+                ? since.advanced(milliseconds: Self.returnLimit)
+                : unknownSince?.advanced(milliseconds: Self.unknownLimit) ?? .distantFuture
+            guard now < end else { continue }
+            spared.insert(address)
+            nextReview = min(nextReview, end)
+        }
+        return spared
+    }
+}

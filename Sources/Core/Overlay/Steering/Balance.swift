@@ -1,0 +1,33 @@
+package import Base
+
+/// The backends of virtual IPs, in the order of their numbers.
+package typealias VirtualIPs = [IPv4Address: [IPv4Address]]
+
+/// Where the packet filter of a container, or of the mesh, sends new connections.
+///
+/// One map leads from a service and a number to a backend, another one from a service to the rule
+/// that draws one of its numbers.
+package struct Balance: Hashable, Sendable {
+    /// One for each network, whose containers share its storage; the first with an address counts.
+    package var networks: [VirtualIPs]
+    /// The same for published ports, which only the mesh balances.
+    package var ports: [NodePort: [IPv4Address]]
+
+    /// Without arguments, it has no service.
+    package init(networks: [VirtualIPs] = [], ports: [NodePort: [IPv4Address]] = [:]) {
+        (self.networks, self.ports) = (networks, ports)
+    }
+
+    /// The virtual IPs of all networks.
+    package var services: VirtualIPs {
+        networks.dropFirst().reduce(networks.first ?? [:]) { $0.merging($1) { first, _ in first } }
+    }
+
+    /// At least the number of its services.
+    package var count: Int { networks.reduce(ports.count) { $0 + $1.count } }
+
+    /// Nil if the flow goes to no service.
+    func backends(of flow: Flow) -> [IPv4Address]? {
+        flow.port.flatMap { ports[$0] } ?? networks.lazy.compactMap { $0[flow.destination] }.first
+    }
+}

@@ -1,0 +1,119 @@
+import Base
+import Overlay
+
+extension FilterRole {
+    /// The sets and chains for `nft`, without what differs between services.
+    var text: String {
+        switch self {
+        case .container(let leg): containerText + (leg.map { Self.text(of: $0) } ?? "")
+        case .mesh(let mtu, _, _): meshText(mtu: mtu)
+        }
+    }
+
+    private var containerText: String {
+        """
+        \(maps(key: "ip daddr", type: "ipv4_addr"))
+        chain balance {
+          type nat hook output priority -100;
+          ip daddr vmap @choose
+        }
+        chain forwarded {
+          type nat hook prerouting priority -100;
+          ip daddr vmap @choose
+        }
+
+        """
+    }
+
+    /// Makes TCP segments fit through the tunnels, also of clients that never hear they were too long.
+    ///
+    /// UDP servers often answer from another address than they were asked at, so they see the mesh
+    /// instead of the client. A datagram for an unknown port is dropped, or its flow would stay
+    /// untranslated as long as the client sends.
+    private func meshText(mtu: Int) -> String {
+        """
+        \(maps(key: "meta l4proto . th dport", type: "inet_proto . inet_service"))
+        chain balance {
+          type nat hook prerouting priority -100;
+          iifname "\(RoutingMesh.entry)" meta l4proto . th dport vmap @choose
+          iifname "\(RoutingMesh.entry)" meta l4proto udp drop
+        }
+        chain hide {
+          type nat hook postrouting priority 100;
+          oifname "\(RoutingMesh.exit)" meta l4proto != tcp masquerade fully-random
+        }
+        chain through {
+          type filter hook forward priority 0;
+          tcp flags syn tcp option maxseg size set \(mtu - 40)
+          ct status dnat accept
+          drop
+        }
+
+        """
+    }
+
+    /// `choose` leads to a chain `one_of_N`, which draws a number and goes on to `translate`.
+    ///
+    /// Numbers are drawn at random: a counter would be shared by all services with as many
+    /// backends, and two that are called in turn would each get the same backend every time.
+    ///
+    /// nft 1.0.2 takes no `numgen` in a key, so the number is kept in the first packet's priority.
+    /// The kernel clears that when the packet leaves the namespace. The mark would choose a route.
+    ///
+    /// A packet whose backend is removed between the two lookups is dropped, and its client sends it
+    /// again. Otherwise the whole connection would stay untranslated.
+    private func maps(key: String, type: String) -> String {
+        """
+        chain refuse {
+          counter
+          meta l4proto tcp reject with tcp reset
+          reject
+        }
+        map backends { type \(type) . classid : ipv4_addr; }
+        map choose { type \(type) : verdict; }
+        chain translate {
+          dnat ip to \(key) . meta priority map @backends
+          drop
+        }
+        set used { type ipv4_addr; flags dynamic; }
+        chain note {
+          type nat hook postrouting priority -150;
+          ct status dnat add @used { ip daddr } return
+          meta l4proto != tcp add @used { ip daddr & \(Sweep.strayMask) }
+        }
+        """
+    }
+
+    /// Opens the published ports on the leg to the mesh, and leads answers back to the node that
+    /// the question came through.
+    ///
+    /// The hardware address of a node's mesh ends with its IPv4 address. Its last two bytes keep
+    /// apart connections of one client port through several nodes; `keepReplyPath` makes the last
+    /// four the connection's mark, and writes the mark of its answers into their hardware address.
+    private static func text(of leg: MeshLeg) -> String {
+        let mark = leg.subnet.mark
+        return """
+            set open { type inet_proto . inet_service; }
+            chain ports {
+            }
+            chain apart {
+              type filter hook prerouting priority -300;
+              iifname "\(leg.interface)" ct original zone set @ll,80,16
+            }
+            chain enter {
+              type filter hook prerouting priority -150;
+              iifname "\(leg.interface)" ct state new meta l4proto . th dport != @open drop
+            }
+            chain find {
+              type nat hook prerouting priority -100;
+              iifname "\(leg.interface)" goto ports
+            }
+            chain answer {
+              type route hook output priority -150;
+              ct direction reply ct mark & \(mark.mask) == \(mark.value) meta mark set ct mark
+              ct direction original rt ip nexthop \(AnswerRoute.anyMesh) reject with icmp type net-unreachable
+            }
+
+            """
+    }
+}
