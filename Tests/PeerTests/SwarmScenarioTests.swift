@@ -37,6 +37,16 @@ struct SwarmScenarioTests {
     @Test("what resolves in a container of Docker's swarm resolves in ours")
     func names() async throws { try await run("names") }
 
+    @Test("connections and UDP senders outlast restarts, silence, redeploys and a task's own rules")
+    func flows() async throws {
+        let script = Repository.root.appending(path: "Tests/Scripts/healing/flows.py").path
+        let outcome = try await Harness.run(
+            ["env", "--default-signal", script, Executable.path],
+            seconds: 850
+        )
+        #expect(outcome.status == 0, "\(outcome)")
+    }
+
     @Test("a volume moves whole, or not at all")
     func volumes() async throws { try await run("volumes") }
 
