@@ -9,6 +9,7 @@ import socket
 from typing import Any
 
 from machines import Failure, Lab, Machine, run, socket_in
+from traffic import Talker, ask, spaces, virtual_ips
 from workload import User
 
 # The first published port starts this thread, which stays.
@@ -33,7 +34,11 @@ def everything(lab: Lab, user: User) -> None:
     jobs = {task["ID"] for task in manager.get("/tasks") if "JobIteration" in task}
     tasks = [task for task in tasks if task.get("ServiceID") in services]
     pids = slots(lab, services, tasks, jobs)
-    names(services, tasks, pids)
+    kinds = [services[task["ServiceID"]]["Spec"]["Name"] for task in tasks]
+    names(services, [task for task, kind in zip(tasks, kinds) if kind != "wide"], pids)
+    streams(manager, user)
+    for sender in user.senders if "vault_echo" in kinds else []:
+        sender.check()
     standalone(lab)
     for machine in lab.machines:
         ports(lab, machine, services, tasks)
@@ -98,6 +103,22 @@ def names(services: dict[str, Any], tasks: list[Any], pids: dict[str, int]) -> N
                 require(found == set(own.values()), f"task {asker} finds {name} at {found}, not at {own}")
                 for target in [] if name.endswith("echo") else [name, name, *found]:
                     in_container(pids[asker], "wget", "-qO-", f"http://{target}/")
+
+
+def streams(manager: Machine, user: User) -> None:
+    """All networks of `wide` work, and a connection lasts as long as the tasks at its two ends."""
+    running, addresses = spaces(manager, "wide"), virtual_ips(manager, "wide")
+    for task, stream in user.streams[:]:
+        if {task, stream.answer} <= running.keys():
+            stream.check()
+        else:
+            stream.end.set()
+            user.streams.remove((task, stream))
+    for task, space in running.items():
+        for address in addresses:
+            ask(space, (address, 7))
+        for address in user.dice.sample(addresses, 6 - sum(own == task for own, _ in user.streams)):
+            user.streams.append((task, Talker(space, (address, 7))))
 
 
 def standalone(lab: Lab) -> None:

@@ -2,9 +2,11 @@
 
 import json
 import random
+import socket
 from typing import Any
 
 from machines import SERVER, Failure, Lab, Machine
+from traffic import Talker, create_teller
 
 ECHO = (
     "import socket\ns = socket.socket(type=socket.SOCK_DGRAM)\ns.bind(('', 7))\nwhile True: s.sendto(*s.recvfrom(99))"
@@ -55,12 +57,20 @@ class User:
         self.count = 0
         self.acknowledged: set[str] = set()
         self.removed: set[str] = set()
+        # Long connections between the tasks of `wide`, each with its client's task.
+        self.streams: list[tuple[str, Talker]] = []
+        self.senders = [
+            Talker(f"/run/netns/{lab.middle}", (machine.address, 8082), socket.SOCK_DGRAM) for machine in lab.machines
+        ]
 
     def begin(self) -> None:
         """Creates what the later commands need."""
         first = self.managers[0]
         first.docker("secret", "create", "password", "-", given="secret")
         first.docker("network", "create", "-d", "overlay", "--attachable", "common")
+        for number in range(80):
+            first.docker("network", "create", "-d", "overlay", f"wide{number}")
+        create_teller(first, "wide", "--mode=global", *(f"--network=wide{number}" for number in range(80)))
         for name in ("shop", "vault"):
             self.deploy(first, name, check=True)
 
