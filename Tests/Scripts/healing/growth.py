@@ -148,8 +148,8 @@ def stacks(lab: Lab, size: str) -> dict[str, float]:
         time.sleep(10)
         figures = {
             "a minute at rest": swarm.cpu(lambda: time.sleep(56), 1),
-            "a task is replaced on the other node": swarm.cpu(lambda: swarm.replace("there"), 6),
-            "a task is replaced here": swarm.cpu(lambda: swarm.replace("here"), 6),
+            "a task is replaced on the other node": swarm.cpu(lambda: swarm.replace("there"), 12),
+            "a task is replaced here": swarm.cpu(lambda: swarm.replace("here"), 12),
         }
         print(*(f"  {what}: {value:.0f} ms of CPU" for what, value in figures.items()), sep="\n", flush=True)
         if size != "dockerd":
