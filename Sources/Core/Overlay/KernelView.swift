@@ -10,7 +10,7 @@ package struct KernelView: Hashable, Sendable {
     package var node: [String: NetworkDevice]
     /// The namespaces of networks and the devices in them.
     package var networks: [OverlayID: [String: NetworkDevice]]
-    /// Names of namespaces that lead nowhere, which an interrupted `ip netns add` leaves behind.
+    /// Names of namespaces that lead nowhere, which an interrupted attempt leaves behind.
     package var brokenNamespaces: Set<OverlayID>
     package var rules: [NodeRules.Table: ShownRules]
     /// The containers whose packet filter this process has loaded.

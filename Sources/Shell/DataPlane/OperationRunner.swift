@@ -3,7 +3,7 @@ import LinuxSystem
 package import Overlay
 import Synchronization
 
-/// Carries out operations by netlink, `ip`, `nft` and `iptables`; its calls wait for the kernel.
+/// Carries out operations by netlink, `nft` and `iptables`; its calls wait for the kernel.
 package struct OperationRunner: Sendable {
     let settings: DataPlaneSettings
     let filters: ContainerFilters
@@ -22,6 +22,7 @@ package struct OperationRunner: Sendable {
     /// Part of a list of operations that one program or call carries out.
     private enum Part: Sendable {
         case program(HelperProgram)
+        case namespace(String, isWanted: Bool)
         case setting(KernelSetting)
         case devices([DeviceChange])
         case filter(FilterRole, ContainerFilters, NamespacePath)
@@ -102,8 +103,8 @@ package struct OperationRunner: Sendable {
 
     private func part(_ action: OverlayAction, in place: OverlayPlace) -> Part? {
         switch action {
-        case .addNamespace(let id): namespace("add", id)
-        case .removeNamespace(let id): namespace("delete", id)
+        case .addNamespace(let id): .namespace(settings.name(of: id), isWanted: true)
+        case .removeNamespace(let id): .namespace(settings.name(of: id), isWanted: false)
         case .set(let setting): .setting(setting)
         case .addWireGuard(let name, let mtu):
             .wireGuard(name, mtu: mtu, namespace: settings.path(of: .network(.wireGuard)))
@@ -126,11 +127,6 @@ package struct OperationRunner: Sendable {
         }
     }
 
-    private func namespace(_ verb: String, _ id: OverlayID) -> Part {
-        let arguments = ["netns", verb, settings.name(of: id)]
-        return .program(HelperProgram(name: "ip", arguments: arguments))
-    }
-
     private static func complaint(of part: Part) -> String? {
         switch part {
         case .program(let program): return complaint(of: program)
@@ -150,6 +146,17 @@ package struct OperationRunner: Sendable {
                     + " or create the swarm with another --data-path-port"
             } catch {
                 return "\(error)"
+            }
+        case .namespace(let name, let isWanted):
+            do throws(SystemError) {
+                if isWanted {
+                    try NetworkNamespace.add(name, in: DataPlaneSettings.folder)
+                } else {
+                    try NetworkNamespace.remove(name, in: DataPlaneSettings.folder)
+                }
+                return nil
+            } catch {
+                return error.description
             }
         case .setting(let setting):
             do throws(SystemError) {

@@ -151,7 +151,7 @@ class Flows:
         self.inside("nft delete table ip own")
 
     def programs(self) -> None:
-        """A restart and a service's 17th backend start no program for each network or container."""
+        """No program runs for each network or container: at a restart, for a 17th backend, or for a new task."""
         folder, path = self.lab.work / "bin", os.environ["PATH"]
         folder.mkdir()
         for name in ("ip", "nft", "bridge", "iptables"):
@@ -179,6 +179,14 @@ class Flows:
         count = sum(places.count(str(pathlib.Path(space).stat().st_ino)) for space in others)
         require(places and count == 0, f"{count} programs ran in containers and networks")
         self.docker("service", "rm", "many")
+        for number in range(50):
+            self.docker("network", "create", "-d", "overlay", f"n{number}")
+        (folder / "log").write_text("")
+        create_teller(self.manager, "wide", ON_WORKER, *(f"--network=n{number}" for number in range(50)))
+        first_space(self.manager, "wide")
+        count = len((folder / "log").read_text().split())
+        require(count < 50, f"{count} programs ran for 50 new networks")
+        self.docker("service", "rm", "wide")
 
     def addresses(self) -> None:
         """A network says in time that it fills up, and the tasks of a lost node do not count as running."""
