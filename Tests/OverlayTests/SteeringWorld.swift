@@ -143,7 +143,7 @@ struct SteeringWorld {
         }
     }
 
-    /// Searches only where the set `used` would have a trace.
+    /// Searches only where the set `traces` would call for it.
     mutating func runSweeps() {
         for (path, sweep) in sweeps {
             let balance = Balance(networks: [shown(path) ?? [:]])

@@ -108,8 +108,9 @@ extension DataPlaneSettings {
             case .forwarding(let limit): Self.chains(limit)
             }
         let table = "table \(name(of: rules.table))"
-        let start =
-            rules.table == .tunnels ? "\(table)\nflush \(table)\n" : removal(of: rules.table)
+        // nft 0.9.8 crashes unless the set comes before the flush.
+        let flush = "\(table) {\nset nodes { type ipv4_addr; }\n}\nflush \(table)\n"
+        let start = rules.table == .tunnels ? flush : removal(of: rules.table)
         return "\(start)\(table) {\n\(chains)\n}\n"
     }
 

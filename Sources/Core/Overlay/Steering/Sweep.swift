@@ -19,7 +19,7 @@ package struct Flow: Hashable, Sendable {
         (self.backend, self.isAnswered) = (backend, isAnswered)
     }
 
-    /// What it leaves in the set `used` of its packet filter.
+    /// What it leaves in the set `traces` of its packet filter.
     package func traces(in balance: Balance) -> [IPv4Address] {
         let isStray = port?.transport != .tcp && balance.backends(of: self) == nil
         return (backend == destination ? [] : [backend])
@@ -30,7 +30,7 @@ package struct Flow: Hashable, Sendable {
 /// The changes after which flows of a namespace may lead to the wrong place.
 ///
 /// A search among them takes as long as one among all flows of the machine. So each packet filter
-/// notes in the set `used` where its flows went, and is searched only if that has a trace.
+/// notes in the set `traces` where its flows went, and is searched only if that has a trace.
 package struct Sweep: Hashable, Sendable {
     /// The bits that are noted of other destinations, so that the set stays small.
     package static let strayMask = IPv4Address(0, 0, 15, 255)
@@ -54,7 +54,7 @@ package struct Sweep: Hashable, Sendable {
 
     var isEmpty: Bool { left.isEmpty && ended.isEmpty && appeared.isEmpty && !hasNewPorts }
 
-    /// The elements of `used` that call for a search.
+    /// The elements of `traces` that call for a search.
     package var traces: Set<IPv4Address> {
         // Unordered: the result is a set.
         left.union(ended).union(appeared.map(Self.trace))

@@ -23,7 +23,7 @@ final class ContainerFilter: Sendable {
         var size = 0
         /// Whether `Steering` has seen the maps since anything else may have changed them.
         var isRead = false
-        /// Whether the set `used` has the traces of all flows.
+        /// Whether the set `traces` covers all flows.
         var isTraced = false
     }
 
@@ -155,7 +155,7 @@ final class ContainerFilter: Sendable {
 
     /// Forgets outdated flows, if there may be any.
     func sweep(_ sweep: Sweep) throws {
-        let used = FilterMap(table: maps.table, name: "used")
+        let used = FilterMap(table: maps.table, name: "traces")
         let socket = try state.withLock { state -> NetlinkSocket? in
             if state.rules == nil { return nil }
             let found = try used.present(sweep.traces.map(\.key), state.tables.socket)

@@ -75,11 +75,11 @@ extension FilterRole {
           dnat ip to \(key) . meta priority map @backends
           drop
         }
-        set used { type ipv4_addr; flags dynamic; }
+        set traces { type ipv4_addr; flags dynamic; }
         chain note {
           type nat hook postrouting priority -150;
-          ct status dnat add @used { ip daddr } return
-          meta l4proto != tcp add @used { ip daddr & \(Sweep.strayMask) }
+          ct status dnat add @traces { ip daddr } return
+          meta l4proto != tcp add @traces { ip daddr & \(Sweep.strayMask) }
         }
         """
     }
