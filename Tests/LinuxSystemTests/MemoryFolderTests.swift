@@ -6,7 +6,7 @@ import Testing
 @Suite("Folders in memory", Requirement.namespaces)
 struct MemoryFolderTests {
     private static func mounts(_ path: String) throws -> [Substring] {
-        try String(contentsOfFile: "/proc/self/mounts", encoding: .utf8).split(separator: "\n")
+        try TextFile.read(path: "/proc/self/mounts", bytesMax: 1 << 26).split(separator: "\n")
             .filter { $0.contains(" \(path) ") }
     }
 
