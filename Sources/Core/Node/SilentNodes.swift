@@ -37,6 +37,7 @@ struct SilentNodes: Sendable {
         let old = nodes
         var spared: Set<IPv4Address> = []
         (nodes, nextReview) = ([:], .distantFuture)
+        // Unordered: the results are a set and a minimum.
         for (_, peer) in assignment.peers where peer.presence != .down {
             guard let address = IPv4Address(peer.address) else { continue }
             let isHeard = heard.contains(address)

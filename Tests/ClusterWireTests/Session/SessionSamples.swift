@@ -154,6 +154,7 @@ enum SessionSamples {
         change.names = [names]
         var peer = NodePeer(address: "10.9.0.2")
         (peer.name, peer.key, peer.meshAddress) = ("two", "key", "10.0.0.3")
+        peer.presence = .up
         change.peers = [peer]
         let mesh = try #require(InterfaceAddress("10.0.1.8/24"))
         change.mesh = TaskAttachment(network: network, addresses: [mesh])

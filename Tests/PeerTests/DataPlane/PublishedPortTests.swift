@@ -170,7 +170,8 @@ struct PublishedPortTests {
 
             let place = try #require(CIDR("192.0.2.1/32"))
             let mesh = try nodes.mesh(0)
-            #expect(await nodes.planes[0].setMesh(mesh, publishedAt: [place]) == [])
+            let problems = await nodes.planes[0].setMesh(mesh, publishedAt: [place])
+            #expect(problems == [])
             #expect(try await Caller.ask(nodes.client, "192.0.2.1") == "0@192.0.2.3 1@192.0.2.3")
             #expect(try await Caller.ask(node, "127.0.0.1", times: 1) == "Connection refused")
         }
