@@ -6,6 +6,7 @@ import os
 import pathlib
 import re
 import socket
+import time
 from typing import Any
 
 from machines import Failure, Lab, Machine, run, socket_in
@@ -105,11 +106,18 @@ def names(services: dict[str, Any], tasks: list[Any], pids: dict[str, int]) -> N
                     in_container(pids[asker], "wget", "-qO-", f"http://{target}/")
 
 
+def was_down(stream: Talker, user: User) -> bool:
+    """Whether the managers have marked the server's node as down since the connection was opened."""
+    node = user.managers[0].get(f"/tasks/{stream.answer}")["NodeID"]
+    words = ["events", f"--since={stream.began}", f"--until={time.time()}", "-f", f"node={node}"]
+    return any("state.new=down" in manager.docker(*words).stdout for manager in user.managers)
+
+
 def streams(manager: Machine, user: User) -> None:
-    """All networks of `wide` work, and a connection lasts as long as the tasks at its two ends."""
+    """All networks of `wide` work, and a connection lasts until a task ends or its server's node is down."""
     running, addresses = spaces(manager, "wide"), virtual_ips(manager, "wide")
     for task, stream in user.streams[:]:
-        if {task, stream.answer} <= running.keys():
+        if {task, stream.answer} <= running.keys() and not (stream.error and was_down(stream, user)):
             stream.check()
         else:
             stream.end.set()

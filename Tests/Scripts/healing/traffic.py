@@ -103,7 +103,7 @@ class Talker(threading.Thread):
     def __init__(self, space: str, target: tuple[str, int], kind: int = socket.SOCK_STREAM) -> None:
         super().__init__(daemon=True)
         self.client, self.target, self.end = socket_in(space, kind), target, threading.Event()
-        self.answer, self.answered, self.error = "", 0.0, ""
+        self.answer, self.answered, self.error, self.began = "", 0.0, "", time.time()
         self.client.settimeout(5)
         if code := self.client.connect_ex(target):
             raise Failure(f"{target}: error {code}")
