@@ -3,7 +3,7 @@ import Base
 /// What all nodes know of one of them.
 package struct NodePeer: Hashable, Sendable {
     /// Whether the managers have given up on a node; a leader of an earlier version does not say.
-    package enum Presence: UInt32, Sendable { case unknown, up, down }
+    package enum Presence: UInt8, Sendable { case unknown, up, down }
 
     /// Its data path address.
     package var address: String

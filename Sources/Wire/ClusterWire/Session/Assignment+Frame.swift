@@ -260,8 +260,8 @@ extension NodePeer: WireMessage {
         coder.text(2, &key)
         coder.text(3, &name)
         coder.text(4, &meshAddress)
-        var number = presence.rawValue
+        var number = UInt32(presence.rawValue)
         coder.number(5, &number)
-        presence = Presence(rawValue: number) ?? .unknown
+        presence = Presence(rawValue: UInt8(clamping: number)) ?? .unknown
     }
 }
