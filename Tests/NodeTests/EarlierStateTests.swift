@@ -47,7 +47,7 @@ struct EarlierStateTests {
             try await require("install", "-Dt", node.stateDirectory, log)
             try await node.up()
             #expect(
-                try await node.look("endpoints").list.first?["alias"].list.map(\.text) == [
+                try await node.look("endpoints").list.first?["aliases"].list.map(\.text) == [
                     "*.apps.example.com"
                 ]
             )
