@@ -69,6 +69,7 @@ package struct MapChange<Service: Hashable & Sendable>: Hashable, Sendable {
 
     /// The backends that a service no longer has.
     var left: Set<IPv4Address> {
+        if removedBackends.isEmpty { return [] }
         func place(_ row: Backend) -> Backend {
             Backend(service: row.service, number: 0, address: row.address)
         }
