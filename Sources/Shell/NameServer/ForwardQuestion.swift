@@ -52,13 +52,14 @@ package struct ForwardQuestion: Sendable {
     /// One bit for each byte of the name that the client has sent as a capital.
     private var capitals = SIMD4<UInt64>()
     package let type: RecordType
+    private let classCode: UInt16
     package let profile: NamePolicy.Profile
     var route: ForwardRoute
     /// Time of the client's query, if it continues after an earlier exchange.
     var askedAt: Moment?
     private var more: More?
 
-    /// Copies the question of a parsed query of class IN.
+    /// Copies the question of a parsed query.
     package init(
         _ query: borrowing QueryView,
         over transport: Transport,
@@ -71,6 +72,7 @@ package struct ForwardQuestion: Sendable {
         }
         head = ForwardedReply.Head(query, over: transport)
         (self.name, type, self.profile, self.route) = (name, query.type, profile, route)
+        classCode = query.questionClass
         for index in labels.indices where labels[index] &- 65 < 26 {
             capitals[index / 64] |= 1 << UInt64(index % 64)
         }
@@ -105,6 +107,6 @@ package struct ForwardQuestion: Sendable {
         }
         out.append(0)
         out.append(uint16: type.code)
-        out.append(uint16: 1)
+        out.append(uint16: classCode)
     }
 }
