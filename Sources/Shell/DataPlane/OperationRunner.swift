@@ -133,6 +133,7 @@ package struct OperationRunner: Sendable {
         case .filter(let role, let filters, let path): return filters.load(role, in: path)
         case .wireGuard(let name, let mtu, let path): return WireGuard.add(name, mtu: mtu, in: path)
         case .wait(let milliseconds):
+            // The plan has chosen this delay, and its thread holds up no peers or backends.
             Clock.sleep(milliseconds: UInt64(milliseconds))
             return nil
         case .devices(let changes):

@@ -86,7 +86,7 @@ struct Reconciler: Sendable {
 
     /// Keeps published ports from other programs, and takes those out that such programs have.
     private func holdPorts(_ tables: inout OverlayTables, _ memory: Memory) -> [OverlayProblem] {
-        // If the node's namespace is gone, the plan reports it.
+        // The plan reports a node namespace that cannot be entered.
         try? inNamespace(settings.nodeNamespace) { [tables] in memory.ports.hold(tables) }
         let taken = memory.ports.taken
         if taken.isEmpty { return [] }

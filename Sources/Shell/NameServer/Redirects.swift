@@ -56,6 +56,7 @@ final class Redirects: Sendable {
         state.withLock { state in
             if state.hasThread { return }
             let thread = try? PinnedThread(name: "waggle-redirect") { [self] in
+                // Polling costs less than notifications; see `WatchedTables.period`.
                 repeat { Clock.sleep(milliseconds: WatchedTables.period) } while restore()
             }
             state.hasThread = thread != nil

@@ -4,7 +4,7 @@ import Glibc
 
 /// The machine's clock, for shells; engines get the time as an argument.
 package enum Clock {
-    /// Blocks the calling thread; a signal may end that early.
+    /// Blocks a `PinnedThread`, never a task; a signal may end the sleep early.
     package static func sleep(milliseconds: UInt64) {
         _ = poll(nil, 0, Int32(clamping: milliseconds))
     }

@@ -41,7 +41,7 @@ package struct NetworkRoom: Hashable, Sendable {
 }
 
 extension SwarmTask {
-    /// Whether it was running when its node went down, so that nobody knows its state.
+    /// Whether the task's state is unknown, because it was running when its node went down.
     package func isLost(in state: ClusterState) -> Bool {
         observed == .running && node.flatMap { state.find($0) }?.value.status.state == .down
     }

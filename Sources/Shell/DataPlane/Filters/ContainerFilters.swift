@@ -115,6 +115,7 @@ final class ContainerFilters: Sendable {
                 let hasWaited = (try? routes?.poller.wait(until: due, into: &events)) != nil
                 if hasWaited, events.isEmpty { continue }
                 keepRoutes(in: events.map(\.token))
+                // A rate limit on this thread alone; new events wait in their sockets.
                 Clock.sleep(milliseconds: Self.pauseMilliseconds)
             }
         } while look()

@@ -67,9 +67,9 @@ package enum DeviceChange: Hashable, Sendable {
     case addRoute(Route)
     /// Adds a rule, unless it is there.
     case addRule(Rule)
-    /// Removes a route, unless it is gone.
+    /// Removes a route; a missing route is no error.
     case removeRoute(Route)
-    /// Removes a rule, unless it is gone.
+    /// Removes a rule; a missing rule is no error.
     case removeRule(Rule)
 
     /// What an error is about.

@@ -148,7 +148,7 @@ package struct NetlinkPart: Sendable {
         return bytes
     }
 
-    /// The attributes of a message whose header has so many more bytes.
+    /// The attributes of a message after `count` more bytes of its header.
     func after(_ count: Int) -> NetlinkPart {
         NetlinkPart(kind: kind, bytes: bytes.dropFirst(count))
     }
