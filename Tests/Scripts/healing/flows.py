@@ -211,6 +211,9 @@ class Flows:
         self.worker.ip("link", "set", "eth0", "down")
         until(150, lambda: " 0/3 " in self.docker("service", "ls", "-f", "name=web").stdout, pause=1)
         require('tasks{state="unknown"} 4' in self.manager.fetch("127.0.0.1", 9353, "/metrics"), "they still count")
+        page = self.manager.get("/waggle/v1/swarm/overview")
+        counts = [service["running"] for service in page["services"] if service["name"] == "web"]
+        require(counts == [0] and page["nodes"][1]["tasks"].get("unknown") == 4, f"the page has {page}")
         until(150, lambda: not talker.is_alive())
 
 
