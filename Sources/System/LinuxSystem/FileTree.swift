@@ -1,3 +1,4 @@
+import CLinux
 import Glibc
 
 /// Reads all that is below a directory, in an order that is the same on every file system.
@@ -5,24 +6,68 @@ import Glibc
 /// It follows no link, and leaves out sockets, which no archive holds.
 package struct FileTree: Sendable {
     private static let partBytes = 256 << 10
+    private static let zeros = [UInt8](repeating: 0, count: partBytes)
+    /// Attributes that belong to the machine or its file system.
+    private static let ownAttributes = ["security.selinux", "btrfs.", "trusted.SGI_"]
 
     private let root: [CChar]
 
     package init(_ path: String) { root = (path + "/.").utf8.map { CChar(truncatingIfNeeded: $0) } }
 
-    /// The bytes that its files take, without their holes.
-    package func size() throws(SystemError) -> UInt64 {
-        var bytes: UInt64 = 0
-        try walk { _, status, first in
-            if first == nil {
-                bytes &+= UInt64(clamping: min(status.st_size, status.st_blocks &* 512))
-            }
-            return true
-        }
-        return bytes
+    /// The size of a tree.
+    package struct Size: Sendable {
+        /// What its files take, without their holes.
+        package var bytes: UInt64 = 0
+        /// An upper limit for its archive, which `tar` fills up to a whole record.
+        package var archiveBytes: UInt64 = 1 << 19
+        /// Changes with each write; only one process can compare it.
+        package var fingerprint = 0
     }
 
-    /// Passes on what a copy has to keep: names, types, modes, owners, links and contents.
+    /// Whether the directory is missing or has no entry.
+    package var isEmpty: Bool {
+        do { return try Self.names(in: root + [0], limit: 1).isEmpty } catch {
+            return error.code == ENOENT
+        }
+    }
+
+    /// Measures the tree, without reading contents.
+    package func measure() throws(SystemError) -> Size {
+        var (size, hasher) = (Size(), Hasher())
+        try walk { path, status, first in
+            for part in [
+                Int(truncatingIfNeeded: status.st_ino), status.st_size, status.st_ctim.tv_sec,
+                status.st_ctim.tv_nsec,
+            ] { hasher.combine(part) }
+            var (bytes, extents) = (
+                first == nil && status.st_mode & S_IFMT != S_IFDIR ? status.st_size : 0, 0
+            )
+            // Only then does `tar` look for holes. A running task may have removed the file.
+            if status.st_mode & S_IFMT == S_IFREG, status.st_blocks < bytes / 512,
+                let file = try? Self.open(path)
+            {
+                var offset = 0
+                bytes = 0
+                while let extent = try? Self.extent(of: file.raw, from: offset) {
+                    (bytes, extents, offset) = (
+                        bytes + extent.count, extents + 1, extent.upperBound
+                    )
+                }
+            }
+            let attributes = ((try? Self.attributes(of: path)) ?? []).reduce(0) {
+                $0 + 3 * $1.count + 32
+            }
+            size.bytes &+= UInt64(bytes)
+            size.archiveBytes &+=
+                UInt64(bytes)
+                &+ UInt64(3_072 + 2 * path.count + (first?.count ?? 0) + attributes + 64 * extents)
+            return true
+        }
+        size.fingerprint = hasher.finalize()
+        return size
+    }
+
+    /// Passes on what a copy has to keep, with times of modification, attributes and ACLs.
     ///
     /// Equal trees give equal parts. `take` returns whether to go on.
     package func describe(to take: (Span<UInt8>) -> Bool) throws(SystemError) {
@@ -33,23 +78,82 @@ package struct FileTree: Sendable {
             let names = (path.dropFirst(root.count) + (first ?? []).dropFirst(root.count)).map {
                 UInt8(truncatingIfNeeded: $0)
             }
-            let head = names + "\(status.st_mode) \(status.st_uid) \(status.st_gid) \(device)".utf8
-            guard take(head.span) else { return false }
+            let facts =
+                "\(status.st_mode) \(status.st_uid) \(status.st_gid) \(device) \(status.st_mtim.tv_sec) \(status.st_mtim.tv_nsec)"
+            let head = names + facts.utf8 + " \(kind == S_IFREG ? status.st_size : 0)".utf8
+            for part in [head] + (try Self.attributes(of: path)) {
+                guard take(part.span) else { return false }
+            }
             if kind == S_IFLNK {
                 let count = unsafe readlink(path, &buffer, Self.partBytes)
                 if count < 0 { throw Self.error("readlink", path) }
                 return take(buffer.span.extracting(0..<count))
             }
             guard kind == S_IFREG, first == nil else { return true }
-            let raw = unsafe open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)
-            if raw < 0 { throw Self.error("open", path) }
-            defer { close(raw) }
-            while case let count = unsafe read(raw, &buffer, Self.partBytes), count != 0 {
-                if count < 0 { throw Self.error("read", path) }
-                guard take(buffer.span.extracting(0..<count)) else { return false }
-            }
-            return true
+            return try Self.describe(contentsOf: path, size: status.st_size, &buffer, to: take)
         }
+    }
+
+    /// File systems differ in where they put holes, so blocks of zeros are left out like holes.
+    private static func describe(
+        contentsOf path: [CChar],
+        size: Int,
+        _ buffer: inout [UInt8],
+        to take: (Span<UInt8>) -> Bool
+    ) throws(SystemError) -> Bool {
+        let file = try open(path)
+        var (offset, end) = (0, 0)
+        while offset < size {
+            if offset >= end {
+                guard let extent = try extent(of: file.raw, from: offset) else { break }
+                (offset, end) = (
+                    extent.lowerBound - extent.lowerBound % partBytes, extent.upperBound
+                )
+            }
+            let count = unsafe pread(file.raw, &buffer, partBytes, offset)
+            if count < 0 { throw error("read", path) }
+            if count == 0 { break }
+            let place = Array("\(offset)".utf8)
+            offset += count
+            if unsafe memcmp(buffer, zeros, count) == 0 { continue }
+            guard take(place.span), take(buffer.span.extracting(0..<count)) else { return false }
+        }
+        return true
+    }
+
+    private static func open(_ path: [CChar]) throws(SystemError) -> Descriptor {
+        let raw = unsafe Glibc.open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)
+        if raw < 0 { throw error("open", path) }
+        return Descriptor(owning: raw)
+    }
+
+    /// The next part of a file that is no hole; nil if there is none.
+    private static func extent(of file: Int32, from offset: Int) throws(SystemError) -> Range<Int>?
+    {
+        let (seekData, seekHole): (Int32, Int32) = (3, 4)
+        let start = lseek(file, offset, seekData)
+        if start < 0, errno == ENXIO { return nil }
+        let end = start < 0 ? start : lseek(file, start, seekHole)
+        if end <= start { throw .last("lseek") }
+        return start..<end
+    }
+
+    /// Each extended attribute as its name, a NUL and its value; ACLs are among them.
+    private static func attributes(of path: [CChar]) throws(SystemError) -> [[UInt8]] {
+        let size = unsafe llistxattr(path, nil, 0)
+        if size == 0 || size < 0 && errno == EOPNOTSUPP { return [] }
+        var list = [CChar](repeating: 0, count: max(size, 1))
+        let count = unsafe llistxattr(path, &list, list.count)
+        if count < 0 { throw error("listxattr", path) }
+        var (all, value) = ([[UInt8]](), [UInt8](repeating: 0, count: 1 << 16))
+        for name in list.prefix(count).split(separator: 0) {
+            let bytes = name.map { UInt8(truncatingIfNeeded: $0) }
+            if ownAttributes.contains(where: { bytes.starts(with: $0.utf8) }) { continue }
+            let length = unsafe lgetxattr(path, Array(name) + [0], &value, value.count)
+            if length < 0 { throw error("getxattr", path) }
+            all.append(bytes + [0] + value.prefix(length))
+        }
+        return all.sorted { $0.lexicographicallyPrecedes($1) }
     }
 
     /// Gives a directory the place of an empty or missing one, durably.
@@ -84,11 +188,12 @@ package struct FileTree: Sendable {
         }
     }
 
-    private static func names(in path: [CChar]) throws(SystemError) -> [[UInt8]] {
+    private static func names(in path: [CChar], limit: Int = .max) throws(SystemError) -> [[UInt8]]
+    {
         guard let directory = unsafe opendir(path) else { throw error("opendir", path) }
         defer { unsafe closedir(directory) }
         var names: [[UInt8]] = []
-        while true {
+        while names.count < limit {
             errno = 0
             guard let entry = unsafe readdir(directory) else { break }
             let name = unsafe withUnsafeBytes(of: &entry.pointee.d_name) {

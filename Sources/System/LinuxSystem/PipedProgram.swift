@@ -61,8 +61,13 @@ package final class PipedProgram: Sendable {
         throw Program.Failure(
             program: name,
             status: status & 0x7f == 0 ? status >> 8 & 0xff : -1,
-            message: String(decoding: Self.read(errors.raw, 2_000), as: UTF8.self)
+            message: messages()
         )
+    }
+
+    /// The beginning of its standard error, once it has ended.
+    package func messages() -> String {
+        String(decoding: Self.read(errors.raw, 2_000), as: UTF8.self)
     }
 
     /// Kills the program if it still runs.

@@ -5,6 +5,7 @@
 
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/xattr.h>
 
 #pragma clang assume_nonnull begin
 
