@@ -4,18 +4,13 @@ extension ClusterState {
     private static let unusedHomesMax = 10_000
 
     /// Whether the slots of a service get homes.
-    func hasHomes(_ service: Service) -> Bool {
+    private func hasHomes(_ service: Service) -> Bool {
         rulesVersion >= .homes && !LocalMounts(service.spec).kept.isEmpty
-    }
-
-    /// The slot's name as `docker service ps` counts, such as `db.1`.
-    package func name(of key: Home.Key) -> String {
-        "\(key.service).\(key.slot &- (service(named: key.service)?.spec.mode?.isJob == true ? 1 : 0))"
     }
 
     package mutating func restore(_ home: Home) { homes.write(Shared(home), for: home.key) }
 
-    mutating func write(_ home: Home?, for key: Home.Key, _ stamp: Stamp) {
+    mutating func write(_ home: Home?, for key: ServiceSlot, _ stamp: Stamp) {
         let new = home.map { Shared($0) }
         changes.append(
             Change(
@@ -45,12 +40,13 @@ extension ClusterState {
     /// Makes the node of a task that has started the home of its slot.
     mutating func noteStart(of task: SwarmTask, _ stamp: Stamp) {
         let volumes = keptVolumes(of: task)
-        if volumes.isEmpty, rulesVersion >= .imports, homes[task.homeKey]?.awaitsFirstStart == true
+        if volumes.isEmpty, rulesVersion >= .imports,
+            homes[task.serviceSlot]?.awaitsFirstStart == true
         {
-            return write(nil, for: task.homeKey, stamp)
+            return write(nil, for: task.serviceSlot, stamp)
         }
         guard !volumes.isEmpty, let node = task.node else { return }
-        var home = homes[task.homeKey] ?? Home(task.homeKey)
+        var home = homes[task.serviceSlot] ?? Home(task.serviceSlot)
         // The orchestrator is about to stop this one.
         if home.evicts(from: node) { return }
         home.settle(at: place(of: volumes, on: node), leaving: .earlier)
@@ -67,7 +63,7 @@ extension ClusterState {
         for slot in TaskSlot.places(sharedTasks(of: service.id), byNode: false) {
             let started = slot.tasks.filter { $0.value.times.contains { $0.state.hasStarted } }
             guard let task = started.last(where: { $0.value.isStanding }) ?? started.last,
-                homes[task.value.homeKey]?.isHeld != true
+                homes[task.value.serviceSlot]?.isHeld != true
             else { continue }
             noteStart(of: task.value, stamp)
         }

@@ -55,13 +55,6 @@ extension ClusterState {
         }
     }
 
-    /// Cancels the moves whose manager has not renewed them.
-    func expiredMoves(at time: Timestamp) -> [Command] {
-        homes.moves.filter { $0.value.until <= time }.map {
-            .changeHome(HomeChange(.cancel, $0.key, to: $0.value.target, move: $0.value.id))
-        }
-    }
-
     // MARK: Checks
 
     /// The home that a step applies to.
@@ -70,6 +63,7 @@ extension ClusterState {
     package func home(for change: HomeChange) throws(Rejection) -> Home {
         func refusal(_ text: String) -> Rejection { Rejection(.failedPrecondition, text) }
         guard rulesVersion >= .homes else { throw refusal("upgrade Waggle on all managers first") }
+        guard rulesVersion < .volumes else { throw refusal("the swarm was upgraded; try again") }
         let name = name(of: change.key)
         guard let home = homes[change.key] ?? (change.step == .set ? firstHome(change.key) : nil)
         else {
@@ -103,7 +97,7 @@ extension ClusterState {
     }
 
     /// For a slot whose task has never started.
-    private func firstHome(_ key: Home.Key) -> Home? {
+    private func firstHome(_ key: ServiceSlot) -> Home? {
         var home = Home(key)
         home.place.volumes = tasks(in: key).last.map(keptVolumes) ?? []
         return home.place.volumes.isEmpty ? nil : home
@@ -125,7 +119,7 @@ extension ClusterState {
                 return "\(place.hostname) is not ready; \(advice)"
             }
             for task in tasks(on: node.id)
-            where task.isLive && task.observed >= .assigned && task.homeKey != home.key {
+            where task.isLive && task.observed >= .assigned && task.serviceSlot != home.key {
                 let mounts = LocalMounts(task.template.value.spec, Labels())
                 guard
                     let volume = mounts.names(mounts.volumes, for: task).first(
@@ -137,27 +131,6 @@ extension ClusterState {
             }
         }
         return nil
-    }
-
-    /// The tasks of a slot.
-    package func tasks(in key: Home.Key) -> [SwarmTask] {
-        service(named: key.service).map {
-            sharedTasks(of: $0.id).filter { $0.value.slot == key.slot }.map(\.value)
-        } ?? []
-    }
-
-    /// What a node lacks to take the next task of a slot, as text for users.
-    package func lacks(of id: NodeID, for key: Home.Key) -> [String] {
-        guard let service = service(named: key.service), let node = nodes[id] else { return [] }
-        var (load, count) = (NodeLoad(node), 0)
-        for task in tasks(on: id)
-        where task.isStanding && task.observed >= .assigned && task.homeKey != key {
-            load.add(TaskWeight(task.template), claims: task.genericResources)
-            if task.service == service.id { count += 1 }
-        }
-        return NodeFilter(PlacementNeeds(service.template, .spread, in: self)).lacks(of: load)
-            + (service.template.value.isFull(count)
-                ? ["it has \(count) of the service's tasks"] : [])
     }
 }
 

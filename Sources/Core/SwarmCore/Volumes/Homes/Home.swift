@@ -1,21 +1,8 @@
 /// The node that has the data of one slot of a service: where its task last ran.
 ///
-/// It goes by the service's name, and so outlasts the service, as the volumes do.
+/// Only logs and snapshots of rules 2 and 3 have homes, and these must be applied as they were
+/// written. All decisions read the `VolumeTable` that `convertHomes` makes of them.
 package struct Home: Hashable, Sendable {
-    package struct Key: Hashable, Comparable, Sendable {
-        package var service: String
-        package var slot: UInt64
-
-        package init(service: String, slot: UInt64) {
-            self.service = service
-            self.slot = slot
-        }
-
-        package static func < (left: Key, right: Key) -> Bool {
-            (left.service, left.slot) < (right.service, right.slot)
-        }
-    }
-
     /// Volumes on one node.
     package struct Place: Hashable, Sendable {
         /// Snapshots store the numbers.
@@ -37,13 +24,6 @@ package struct Home: Hashable, Sendable {
         package var kind = Kind.current
 
         package init() {}
-
-        func has(anyOf others: [String]) -> Bool { volumes.contains(where: others.contains) }
-
-        /// Such as `volume data`.
-        var subject: String {
-            (volumes.count == 1 ? "volume " : "volumes ") + volumes.joined(separator: ", ")
-        }
     }
 
     /// A copy to another node that is under way; the slot runs no task meanwhile.
@@ -58,7 +38,7 @@ package struct Home: Hashable, Sendable {
         package init() {}
     }
 
-    package var key: Key
+    package var key: ServiceSlot
     package var place = Place()
     /// Where else the slot has data.
     package var others: [Place] = []
@@ -69,7 +49,7 @@ package struct Home: Hashable, Sendable {
     package var isHeld = false
     package var move: Move?
 
-    package init(_ key: Key) { self.key = key }
+    package init(_ key: ServiceSlot) { self.key = key }
 
     /// Makes another place the current one; the old one gets this kind.
     mutating func settle(at new: Place, leaving kind: Place.Kind) {
@@ -111,12 +91,12 @@ package struct HomeChange: Hashable, Sendable {
     }
 
     package var step: Step
-    package var key: Home.Key
+    package var key: ServiceSlot
     package var target: NodeID
     /// Tells one move from the next.
     package var move: UInt64
 
-    package init(_ step: Step, _ key: Home.Key, to target: NodeID, move: UInt64 = 0) {
+    package init(_ step: Step, _ key: ServiceSlot, to target: NodeID, move: UInt64 = 0) {
         self.step = step
         self.key = key
         self.target = target

@@ -4,16 +4,15 @@ package struct HomeTable: Equatable, Sendable {
     /// Volume, slot and service.
     private var byVolume: SortedSet<Pair<String, Pair<UInt64, String>>> = SortedSet()
     /// The volumes and nodes on which no task may start, with the home that says so.
-    private var bars: SortedSet<Pair<String, Pair<NodeID, Home.Key>>> = SortedSet()
+    private var bars: SortedSet<Pair<String, Pair<NodeID, ServiceSlot>>> = SortedSet()
     /// The homes that are being moved.
-    private(set) var moves: SortedMap<Home.Key, Home.Move> = SortedMap()
+    private(set) var moves: SortedMap<ServiceSlot, Home.Move> = SortedMap()
     package private(set) var count = 0
 
     /// In the order of their keys.
     package var all: [Home] { byService.flatMap { $0.value.map(\.value.value) } }
-    var hasBars: Bool { !bars.isEmpty }
 
-    package subscript(key: Home.Key) -> Home? { byService[key.service]?[key.slot]?.value }
+    package subscript(key: ServiceSlot) -> Home? { byService[key.service]?[key.slot]?.value }
 
     /// By their slots.
     package func of(_ service: String) -> SortedMap<UInt64, Shared<Home>> {
@@ -27,13 +26,13 @@ package struct HomeTable: Equatable, Sendable {
                 $0.first == volume && $0.second.first == slot ?? $0.second.first
             }
         }
-        .compactMap { self[Home.Key(service: $0.second.second, slot: $0.second.first)] }
+        .compactMap { self[ServiceSlot(service: $0.second.second, slot: $0.second.first)] }
     }
 
     /// The nodes on which one of these volumes is outdated or being moved.
-    func bars(of volumes: [String]) -> [(node: NodeID, home: Home.Key)] {
+    func bars(of volumes: [String]) -> [(node: NodeID, home: ServiceSlot)] {
         volumes.flatMap { volume in
-            bars.keys(from: Pair(volume, Pair(.none, Home.Key(service: "", slot: 0)))) {
+            bars.keys(from: Pair(volume, Pair(.none, ServiceSlot(service: "", slot: 0)))) {
                 $0.first == volume
             }
         }
@@ -42,7 +41,7 @@ package struct HomeTable: Equatable, Sendable {
 
     /// Returns the home that was there.
     @discardableResult
-    mutating func write(_ new: Shared<Home>?, for key: Home.Key) -> Shared<Home>? {
+    mutating func write(_ new: Shared<Home>?, for key: ServiceSlot) -> Shared<Home>? {
         var slots = byService.removeValue(for: key.service) ?? SortedMap()
         let old = slots[key.slot]
         slots[key.slot] = new
