@@ -54,6 +54,9 @@ extension ClusterState {
             home.place.node = id
             write(home, for: home.key, stamp)
         }
+        for record in volumes.allRecords where record.node == former.id {
+            rekey(record, to: id, stamp)
+        }
         for task in former.endedTasks { keep(task, on: id, stamp) }
     }
 
@@ -162,15 +165,20 @@ extension ClusterState {
             $0.source != "" && ($0.kind == .bind || $0.kind == .volume)
         }
         // A home from an earlier import has newer data.
-        guard former.slot > 0, mounts.policy != .anywhere, !all.isEmpty, homes[task.homeKey] == nil
+        guard former.slot > 0, mounts.policy != .anywhere, !all.isEmpty,
+            homes[task.serviceSlot] == nil, volumes.uses(of: task.serviceSlot).isEmpty
         else { return }
-        var home = Home(task.homeKey)
+        var home = Home(task.serviceSlot)
         (home.place.node, home.place.hostname, home.isHeld) = (node, hostname, true)
         home.place.volumes = mounts.names(
             mounts.kept.isEmpty ? all.map(\.source) : mounts.kept,
             for: task
         )
-        write(home, for: home.key, stamp)
+        if rulesVersion >= .volumes {
+            convert(home, stamp)
+        } else {
+            write(home, for: home.key, stamp)
+        }
     }
 
     /// Adds an ended task, after which the restart policy decides as it did in Docker's swarm.

@@ -14,6 +14,7 @@ package struct Change: Hashable, Sendable {
         case secret(Step<Secret>)
         case config(Step<Config>)
         case home(Step<Home>)
+        case volume(Shared<VolumeEvent>)
     }
 
     /// The log entry that made the change.

@@ -20,7 +20,9 @@ package enum Command: Hashable, Sendable {
     /// Whether to spread the service's tasks over the nodes again. The leader clears the request
     /// when it is done.
     case rebalance(ServiceID, isWanted: Bool)
+    /// Only under rules 2 and 3.
     indirect case changeHome(HomeChange)
+    indirect case changeVolumes(VolumeChange)
     /// The nodes of Docker's swarm, from which this one is imported.
     case expectNodes([FormerNode])
     /// What a service had in Docker's swarm; follows its creation in the same entry.
@@ -96,8 +98,10 @@ package struct RulesVersion: Hashable, Comparable, Sendable {
     package static let homes = RulesVersion(2)
     /// Nodes and services that continue those of Docker's swarm.
     package static let imports = RulesVersion(3)
+    /// Records of volumes instead of homes.
+    package static let volumes = RulesVersion(4)
     /// The newest version that this build knows.
-    package static let newest = RulesVersion(3)
+    package static let newest = RulesVersion(4)
 
     package static func < (left: RulesVersion, right: RulesVersion) -> Bool { left.raw < right.raw }
 }

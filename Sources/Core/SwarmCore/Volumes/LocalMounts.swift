@@ -4,11 +4,14 @@ package enum VolumePolicy: Hashable, Sendable {
     case preferred
     /// It waits for its home.
     case pinned
+    /// Like `pinned`, but another service may run the same program on its volumes.
+    case shared
     case anywhere
 
     package init(_ labels: Labels) {
         switch labels[ServiceLabel.volumes] {
         case "pinned": self = .pinned
+        case "shared": self = .shared
         case "anywhere": self = .anywhere
         default: self = .preferred
         }
@@ -26,6 +29,13 @@ package struct LocalMounts: Sendable {
     /// All local volumes, also those that are only read.
     private(set) var volumes: [String] = []
     private(set) var hasTemplates = false
+    /// The local volumes, and the bind mounts of a pinned service.
+    private(set) var all: [DataMount] = []
+
+    /// Whether a volume with this driver and this option `type` keeps its data on one node.
+    package static func isLocal(driver: String, type: String) -> Bool {
+        ["", "local"].contains(driver) && localTypes.contains(type)
+    }
 
     /// `labels`: the service's current ones.
     package init(_ spec: TaskSpec, _ labels: Labels) {
@@ -33,8 +43,8 @@ package struct LocalMounts: Sendable {
         for mount in spec.container?.mounts ?? [] where mount.source != "" {
             let driver = mount.volume?.driver
             let isVolume =
-                mount.kind == .volume && ["", "local"].contains(driver?.name ?? "")
-                && Self.localTypes.contains(driver?.options["type"] ?? "")
+                mount.kind == .volume
+                && Self.isLocal(driver: driver?.name ?? "", type: driver?.options["type"] ?? "")
             let isTemplate = mount.source.utf8.contains(UInt8(ascii: "{"))
             // Each task gets a new volume then.
             if isTemplate,
@@ -47,12 +57,29 @@ package struct LocalMounts: Sendable {
             let isKept =
                 policy == .pinned
                 ? isVolume || mount.kind == .bind
-                : policy == .preferred && isVolume && !mount.isReadOnly
+                : policy != .anywhere && isVolume && !mount.isReadOnly
             if isKept, !kept.contains(mount.source) { kept.append(mount.source) }
+            let isPinned = policy == .pinned || policy == .shared
+            guard policy != .anywhere, isVolume || isPinned && mount.kind == .bind else { continue }
+            if let known = all.firstIndex(where: { $0.name == mount.source }) {
+                all[known].isWritten = all[known].isWritten || !mount.isReadOnly
+            } else {
+                all.append(
+                    DataMount(name: mount.source, isWritten: !mount.isReadOnly, isPinned: isPinned)
+                )
+            }
         }
     }
 
     package init(_ spec: ServiceSpec) { self.init(spec.task, spec.annotations.labels) }
+
+    /// Expands the names of mounts for one task.
+    func expanded(_ mounts: [DataMount], for task: SwarmTask) -> [DataMount] {
+        guard hasTemplates else { return mounts }
+        return zip(mounts, names(mounts.map(\.name), for: task)).map {
+            DataMount(name: $1, isWritten: $0.isWritten, isPinned: $0.isPinned)
+        }
+    }
 
     /// Expands sources for one task; a name that depends on the node stays a template.
     func names(_ sources: [String], for task: SwarmTask) -> [String] {
@@ -66,11 +93,5 @@ package struct LocalMounts: Sendable {
             else { return source }
             return String(decoding: bytes, as: UTF8.self)
         }
-    }
-}
-
-extension SwarmTask {
-    package var homeKey: Home.Key {
-        Home.Key(service: template.value.serviceAnnotations.name, slot: slot)
     }
 }

@@ -111,6 +111,7 @@ extension SwarmTask {
         task.jobIteration = jobIteration
         task.attachments = attachments
         task.genericResources = genericResources
+        task.volumes = volumes
         return task
     }
 }

@@ -180,6 +180,7 @@ extension Welcome: WireMessage {
         coder.bytes(7, &root)
         coder.flag(8, &wantsRenewal)
         coder.number(9, &level.number)
+        coder.texts(10, &volumes)
     }
 }
 

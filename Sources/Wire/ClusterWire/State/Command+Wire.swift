@@ -119,6 +119,9 @@ extension Command {
         case .changeHome(let change):
             record.kind = CommandRecord.Kind.changeHome.rawValue
             record.home = [change]
+        case .changeVolumes(let change):
+            record.kind = CommandRecord.Kind.changeVolumes.rawValue
+            record.volumes = [change]
         case .expectNodes(let nodes):
             record.kind = CommandRecord.Kind.expectNodes.rawValue
             record.formerNodes = nodes

@@ -52,6 +52,7 @@ package struct CommandRecord: WireMessage {
         case changeHome
         case expectNodes
         case resumeService
+        case changeVolumes
     }
 
     var kind: UInt64 = 0
@@ -98,6 +99,7 @@ package struct CommandRecord: WireMessage {
     var consensus: [ClusterIdentity] = []
     var predefined: [PredefinedNetworks] = []
     var home: [HomeChange] = []
+    var volumes: [VolumeChange] = []
     var formerNodes: [FormerNode] = []
     var formerTasks: [FormerTask] = []
 
@@ -146,6 +148,7 @@ package struct CommandRecord: WireMessage {
         coder.number(41, &restarts)
         coder.messages(42, &formerNodes)
         coder.messages(43, &formerTasks)
+        coder.messages(44, &volumes)
     }
 }
 

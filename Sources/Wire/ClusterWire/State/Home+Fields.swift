@@ -14,7 +14,7 @@ extension Home: WireMessage {
     }
 }
 
-extension Home.Key: WireMessage {
+extension ServiceSlot: WireMessage {
     package static var empty: Self { Self(service: "", slot: 0) }
 
     package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {

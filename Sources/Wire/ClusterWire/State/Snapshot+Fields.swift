@@ -71,6 +71,7 @@ package struct TaskRecord: WireMessage {
         coder.kind(1003, &task.cause)
         coder.number(1004, &task.restarts)
         coder.time(1005, &task.desiredAt)
+        coder.messages(1006, &task.volumes)
     }
 
     private mutating func times<Coder: FieldCoder>(_ coder: inout Coder) {

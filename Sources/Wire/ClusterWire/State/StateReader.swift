@@ -77,6 +77,12 @@ package struct StateReader: Sendable {
         case StateSnapshot.Field.request:
             requests.append(try RecentRequests.Entry(stateBytes: bytes, in: range))
         case StateSnapshot.Field.home: state.restore(try Home(stateBytes: bytes, in: range))
+        case StateSnapshot.Field.volume:
+            state.restore(try VolumeRecord(stateBytes: bytes, in: range))
+        case StateSnapshot.Field.volumeUse:
+            state.restore(try VolumeUse(stateBytes: bytes, in: range))
+        case StateSnapshot.Field.volumesCommon:
+            state.restore(try VolumeTable.Common(stateBytes: bytes, in: range))
         case StateSnapshot.Field.end:
             let end = try SnapshotEnd(stateBytes: bytes, in: range)
             guard end.tasks == tasks.count else { throw .truncated(offset: range.lowerBound) }

@@ -7,7 +7,7 @@ package import SwarmCore
 /// state, so the cluster continues meanwhile. Replicas with the same state write the same bytes.
 ///
 ///     header · cluster · networks · secrets · configs · services · nodes
-///     · (template, tasks)... · memory · requests · homes · end
+///     · (template, tasks)... · memory · requests · homes or volumes · end
 package enum StateSnapshot {
     /// Minimum size of a piece other than the last.
     package static let pieceBytes = 256 << 10
@@ -29,6 +29,9 @@ package enum StateSnapshot {
         static let end = 12
         /// Before the end, which has its number from the first rules.
         static let home = 13
+        static let volume = 14
+        static let volumeUse = 15
+        static let volumesCommon = 16
     }
 
     /// Encodes the state piece by piece.
@@ -75,6 +78,7 @@ package enum StateSnapshot {
                     writer.messages(Field.request, &requests)
                     var homes = state.homes.all
                     writer.messages(Field.home, &homes)
+                    writeVolumes(&writer)
                 default:
                     var end = SnapshotEnd(tasks: tasks)
                     writer.message(Field.end, &end)
@@ -103,6 +107,15 @@ package enum StateSnapshot {
             writer.messages(Field.service, &services)
             var nodes = state.allNodes
             writer.messages(Field.node, &nodes)
+        }
+
+        private func writeVolumes(_ writer: inout FieldWriter) {
+            var (records, uses) = (state.volumes.allRecords, state.volumes.allUses)
+            writer.messages(Field.volume, &records)
+            writer.messages(Field.volumeUse, &uses)
+            // Managers of earlier rules would halt at the field.
+            var common = state.volumes.common == .empty ? nil : state.volumes.common
+            writer.message(Field.volumesCommon, &common)
         }
 
         private mutating func writeTasks(_ writer: inout FieldWriter) {

@@ -14,7 +14,9 @@ package struct NodeLevel: Hashable, Comparable, Sendable {
     package static let volumes = NodeLevel(4)
     /// Copies of local builds, and DNS queries for managers.
     package static let images = NodeLevel(5)
-    package static let current = images
+    /// Marks and reports of volumes, and moves that write these marks.
+    package static let marks = NodeLevel(6)
+    package static let current = marks
 
     package var number: UInt32
 

@@ -25,6 +25,8 @@ package struct SwarmTask: Hashable, TreeValue {
     package var restarts: UInt32 = 0
     package var attachments: [TaskAttachment] = []
     package var genericResources: [GenericResource] = []
+    /// What its node has to check before it starts the task.
+    package var volumes: [VolumeClaim] = []
     package var jobIteration: Version?
     /// When the task was first seen in each of its states, in order.
     package var times = StateTimes()

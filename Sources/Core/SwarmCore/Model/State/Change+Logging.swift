@@ -58,6 +58,7 @@ extension Change {
             let isCopied = new.others.last?.kind == .outdated
             details[isCopied ? "outdated" : "earlier"] = old.place.hostname
             return (!isCopied, isCopied ? "volumes moved" : "task moved without its data", details)
+        case .volume(let event): return event.value.logLine(in: state)
         case .service(let step):
             let old = step.old.flatMap { $0.value.isPendingDelete ? nil : $0.value }
             let new = step.new.flatMap { $0.value.isPendingDelete ? nil : $0.value }
@@ -79,6 +80,22 @@ extension Change {
             if old == nil { return (false, "service created", details) }
             return old?.specVersion == new.specVersion ? nil : (false, "service changed", details)
         default: return nil
+        }
+    }
+}
+
+extension VolumeEvent {
+    fileprivate func logLine(in state: ClusterState) -> (Bool, String, [String: String])? {
+        guard let slot else { return nil }
+        var details = ["task": state.name(of: slot), "node": to, "volumes": name]
+        if from != "" { details[kind == .left ? "earlier" : "outdated"] = from }
+        return switch kind {
+        case .changed: nil
+        case .left: (true, "task moved without its data", details)
+        case .moved: (false, "volumes moved", details)
+        case .cancelled: (true, "volume move cancelled", details)
+        case .missing: (true, "volume was removed", details)
+        case .found: (true, "found a later copy of a volume", details)
         }
     }
 }

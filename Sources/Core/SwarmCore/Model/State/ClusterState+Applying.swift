@@ -135,6 +135,7 @@ extension ClusterState {
         case .removeService(let id): try remove(id, stamp)
         case .rebalance(let id, let isWanted): try rebalance(id, isWanted, stamp)
         case .changeHome(let step): try change(step, stamp)
+        case .changeVolumes(let step): try change(step, stamp)
         case .expectNodes(let formers): try expect(formers, stamp)
         case .resumeService(let id, let tasks, let ports): try resume(id, tasks, ports, stamp)
         case .setUpdateStatus(let id, let status): try setUpdateStatus(id, status, stamp)
@@ -189,8 +190,13 @@ extension ClusterState {
         }
         if let why = unready(for: version) { throw Rejection(.failedPrecondition, why) }
         let beginsHomes = rulesVersion < .homes && version >= .homes
+        let beginsVolumes = rulesVersion < .volumes && version >= .volumes
         rulesVersion = version
         if beginsHomes { for service in allServices { findHomes(of: service, stamp) } }
+        guard beginsVolumes else { return }
+        convertHomes(stamp)
+        // Readers and global services had no homes.
+        for service in allServices { findUses(of: service, stamp) }
     }
 
     /// Sets or clears the reason why an object is not in its desired state.

@@ -68,6 +68,7 @@ extension ClusterState {
         }
         blacklist(last.value.certificate.commonName, until: until, stamp)
         write(nil as Node?, over: last, stamp)
+        forgetVolumes(on: id, stamp)
     }
 
     private mutating func blacklist(_ name: String, until: Timestamp, _ stamp: Stamp) {

@@ -20,7 +20,7 @@ extension ClusterState {
             service.jobStatus?.lastExecution = stamp.time
         }
         write(service, over: nil, stamp)
-        findHomes(of: service, stamp)
+        findUses(of: service, stamp)
     }
 
     mutating func update(
@@ -119,7 +119,7 @@ extension ClusterState {
         if VolumePolicy(new.spec.annotations.labels)
             != VolumePolicy(old.value.spec.annotations.labels)
         {
-            findHomes(of: new, stamp)
+            findUses(of: new, stamp)
         }
     }
 
@@ -177,6 +177,7 @@ extension ClusterState {
         let networks = wantedNetworks(of: old.value.template)
         write(nil as Service?, over: old, stamp)
         trimHomes(stamp)
+        trimUses(stamp)
         for network in networks { finishIfUnused(network, stamp) }
     }
 

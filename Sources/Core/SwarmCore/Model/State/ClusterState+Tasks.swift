@@ -84,8 +84,12 @@ extension ClusterState {
         if let set = old.value.node, set != node {
             throw .stale("task \(id) belongs to node \(set) alone")
         }
+        let hasVolumes = rulesVersion >= .volumes && old.value.template.value.hasMounts
+        let claims = hasVolumes ? bind(old.value, to: node, stamp) : []
+        let isChecked = hasVolumes && nodes[node]?.value.level ?? .first >= .marks
         let new = old.changed { task in
             task.node = node
+            if isChecked { task.volumes = claims }
             task.genericResources = generic
             task.status = TaskStatus(state: .assigned, message: "scheduler assigned task to node")
             task.status.time = stamp.time
@@ -120,6 +124,12 @@ extension ClusterState {
             task.enter(status.state, stamp)
         }
         write(new, over: old, stamp)
+        if rulesVersion >= .volumes {
+            if state < .running, new.value.template.value.hasMounts {
+                noteProgress(of: new.value, stamp)
+            }
+            return
+        }
         // A node that was away may report the start of a task that has been replaced.
         if state < .starting, status.state.hasStarted, new.value.desired < .shutdown,
             rulesVersion >= .homes, new.value.template.value.hasMounts

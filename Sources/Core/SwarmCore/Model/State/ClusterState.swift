@@ -18,6 +18,8 @@ package struct ClusterState: Equatable, Sendable {
     package internal(set) var cluster: Shared<Cluster>?
     package internal(set) var ipamState = IPAMState()
     package internal(set) var requests = RecentRequests()
+    package internal(set) var volumes = VolumeTable()
+    /// Empty from rules 4 on.
     package internal(set) var homes = HomeTable()
 
     var nodes: ObjectTree<Node> = ObjectTree()

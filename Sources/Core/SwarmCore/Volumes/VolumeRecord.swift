@@ -1,0 +1,82 @@
+/// The record of one volume's data on one node.
+package struct VolumeRecord: Hashable, Sendable {
+    /// The volume's name, or the path of a pinned bind mount.
+    package var name: String
+    package var node: NodeID
+    /// For users, also after the node has left the swarm.
+    package var hostname = ""
+    package var mark = VolumeMark()
+    package var stage = VolumeClaim.Stage.planned
+    /// Whether it had no files when its node last reported it.
+    package var isEmpty = false
+    /// Whether its node has reported that the volume with this mark is gone.
+    package var isMissing = false
+    /// Whether a task has created it again since, which the operator has not accepted yet.
+    package var wasLost = false
+    /// Whether a pinned service has used it, which may have been removed since.
+    package var wasPinned = false
+    /// Whether a move has brought it here, and no task has started on it yet.
+    package var isMoved = false
+
+    /// A record of a volume that may not exist yet.
+    package init(_ name: String, on node: NodeID) { (self.name, self.node) = (name, node) }
+
+    /// What its node has to find on its disk.
+    package var claim: VolumeClaim { VolumeClaim(name, mark, stage) }
+
+    /// Whether it is the place of data that a task has written, or is pinned to.
+    var isOwned: Bool { mark.kind == .current && mark.data != 0 }
+}
+
+/// Which data one slot of a service means by a volume's name.
+package struct VolumeUse: Hashable, Sendable {
+    package var slot: ServiceSlot
+    package var name: String
+    /// The node of the data's record, and the data in its mark.
+    package var node = NodeID.none
+    package var data: UInt64 = 0
+    /// The task that was assigned last, its service, and when.
+    package var task = TaskID.none
+    package var service = ServiceID.none
+    package var assignedAt = Timestamp.zero
+    /// Whether it writes to the volume and is no job.
+    package var isWriter = false
+    /// Whether the slot's next start has to be at the data, after a move or an import.
+    package var isHeld = false
+    /// Where its last task has started, if that is another node.
+    package var awayOn: NodeID?
+    /// The hostname of a node that had a volume with this name and contents at the first placement.
+    package var passedOver = ""
+    /// Whether the operator knows that it runs apart from the data of other services.
+    package var isAccepted = false
+    /// Whether another service has begun to write to the volume while this one did not run.
+    package var isSuperseded = false
+
+    /// A use that has no data yet.
+    package init(_ slot: ServiceSlot, of name: String) { (self.slot, self.name) = (slot, name) }
+
+    /// Whether an imported slot has to start here, whatever it mounts.
+    var awaitsFirstStart: Bool { isHeld && task == .none }
+}
+
+/// What has happened to a volume, for the leader and its log.
+package struct VolumeEvent: Hashable, Sendable {
+    /// Only `changed` gets no line in the log.
+    package enum Kind: Hashable, Sendable {
+        case changed, left, moved, cancelled, missing, found
+    }
+
+    package let kind: Kind
+    package let name: String
+    package var slot: ServiceSlot?
+    /// Hostnames.
+    var from = ""
+    var to = ""
+}
+
+extension String {
+    /// Whether a mount's source names the same volume on every node, unlike a path or a template.
+    package var isVolumeName: Bool {
+        utf8.first != UInt8(ascii: "/") && !utf8.contains(UInt8(ascii: "{"))
+    }
+}

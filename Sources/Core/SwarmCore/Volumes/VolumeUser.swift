@@ -1,0 +1,111 @@
+/// A mount whose data is on one node.
+package struct DataMount: Hashable, Sendable {
+    /// The volume's name, or the path of a bind mount.
+    package var name: String
+    package var isWritten: Bool
+    /// Whether this service pins it; another one may too.
+    package var isPinned: Bool
+
+    /// Whether its volume gets a record even if no other task has written to it.
+    var isOwner: Bool { isWritten || isPinned }
+}
+
+/// A service as a user of local volumes.
+package struct VolumeUser: Sendable {
+    let service: Shared<Service>
+    /// The mounts as the spec has them, with templates.
+    private(set) var sources: [DataMount]
+    /// Whether it has one task at most.
+    let isSingle: Bool
+    private let local: LocalMounts
+
+    /// Reads the mounts of the service's current spec, or those of an earlier `template`.
+    package init(
+        _ service: Shared<Service>,
+        _ template: Shared<TaskTemplate>? = nil,
+        in state: ClusterState
+    ) {
+        self.service = service
+        local = LocalMounts(
+            (template ?? service.value.template).value.spec,
+            service.value.spec.annotations.labels
+        )
+        sources = local.all
+        switch service.value.spec.mode {
+        case .replicated(let count), .replicatedJob(_, let count): isSingle = count <= 1
+        default: isSingle = false
+        }
+        guard isSingle, state.volumes.common.isPinnedByDefault else { return }
+        for place in sources.indices where sources[place].isWritten {
+            sources[place].isPinned = true
+        }
+    }
+
+    var name: String { service.value.name }
+    /// By its label.
+    package var policy: VolumePolicy { local.policy }
+    var isJob: Bool { service.value.spec.mode?.isJob == true }
+    var isGlobal: Bool { service.value.spec.mode?.isByNode == true }
+
+    /// The mounts of one slot's tasks.
+    package func mounts(inSlot slot: UInt64) -> [DataMount] {
+        guard local.hasTemplates else { return sources }
+        var task = SwarmTask(
+            id: .none,
+            meta: Meta(),
+            template: service.value.template,
+            service: service.value.id,
+            slot: slot
+        )
+        task.jobIteration = service.value.jobStatus?.iteration
+        return local.expanded(sources, for: task)
+    }
+
+    /// Whether both have the same command and image repository.
+    func runsSameProgram(as other: VolumeUser) -> Bool {
+        guard let own = service.value.spec.task.container,
+            let other = other.service.value.spec.task.container
+        else { return false }
+        return own.command + own.arguments == other.command + other.arguments
+            && Self.repository(of: own.image) == Self.repository(of: other.image)
+    }
+
+    private static func repository(of image: String) -> [Substring] {
+        var parts = image.prefix { $0 != "@" }.split(separator: "/")
+        if let last = parts.popLast() { parts.append(last.prefix { $0 != ":" }) }
+        return Array(parts.drop { ["docker.io", "index.docker.io", "library"].contains($0) })
+    }
+}
+
+extension ClusterState {
+    /// The service of a task with the task's own mounts; nil if it has none.
+    package func volumeUser(of task: SwarmTask) -> VolumeUser? {
+        guard task.template.value.hasMounts, let service = task.service.flatMap({ services[$0] })
+        else { return nil }
+        return VolumeUser(service, task.template, in: self)
+    }
+
+    /// The service that has this name now.
+    package func volumeUser(named name: String) -> VolumeUser? {
+        findService(named: name).map { VolumeUser($0, in: self) }
+    }
+
+    /// The service behind a use; nil if it was removed or no longer mounts the volume.
+    func active(_ use: VolumeUse) -> (user: VolumeUser, mount: DataMount)? {
+        guard let user = volumeUser(named: use.slot.service),
+            let mount = user.mounts(inSlot: use.slot.slot).first(where: { $0.name == use.name })
+        else { return nil }
+        return (user, mount)
+    }
+
+    /// The tasks on a node that may have a container with one of these volumes.
+    package func liveTasks(mounting names: [String], on node: NodeID) -> [SwarmTask] {
+        tasks(on: node).filter { task in
+            guard task.isLive, task.observed >= .assigned, task.template.value.hasMounts else {
+                return false
+            }
+            let mounts = LocalMounts(task.template.value.spec, Labels())
+            return mounts.names(mounts.volumes, for: task).contains(where: names.contains)
+        }
+    }
+}

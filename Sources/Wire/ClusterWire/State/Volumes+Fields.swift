@@ -1,0 +1,133 @@
+package import SwarmCore
+
+extension VolumeMark: WireMessage {
+    package static var empty: Self { Self() }
+
+    package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
+        coder.kind(1, &kind)
+        coder.number(2, &data)
+        coder.number(3, &generation)
+    }
+}
+
+extension VolumeClaim: WireMessage {
+    package static var empty: Self { Self("") }
+
+    package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
+        coder.text(1, &name)
+        coder.message(2, &mark)
+        coder.kind(3, &stage)
+    }
+}
+
+extension VolumeSighting: WireMessage {
+    package static var empty: Self {
+        var sighting = Self("")
+        (sighting.isLocal, sighting.canMark) = (false, false)
+        return sighting
+    }
+
+    package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
+        coder.text(1, &name)
+        coder.flag(2, &isLocal)
+        coder.flag(3, &isEmpty)
+        coder.flag(4, &canMark)
+        coder.message(5, &mark)
+    }
+}
+
+extension VolumeReport: WireMessage {
+    package static var empty: Self { Self("", asked: nil, found: nil) }
+
+    package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
+        coder.text(1, &name)
+        coder.message(2, &asked)
+        coder.message(3, &found)
+    }
+}
+
+extension VolumeRecord: WireMessage {
+    package static var empty: Self { Self("", on: .none) }
+
+    package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
+        coder.text(1, &name)
+        coder.id(2, &node)
+        coder.text(3, &hostname)
+        coder.message(4, &mark)
+        coder.kind(5, &stage)
+        coder.flag(6, &isEmpty)
+        coder.flag(7, &isMissing)
+        coder.flag(8, &wasLost)
+        coder.flag(9, &wasPinned)
+        coder.flag(10, &isMoved)
+    }
+}
+
+extension VolumeUse: WireMessage {
+    package static var empty: Self { Self(.empty, of: "") }
+
+    package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
+        coder.message(1, &slot)
+        coder.text(2, &name)
+        coder.id(3, &node)
+        coder.number(4, &data)
+        coder.id(5, &task)
+        coder.id(6, &service)
+        coder.time(7, &assignedAt)
+        coder.flag(8, &isWriter)
+        coder.flag(9, &isHeld)
+        coder.id(10, &awayOn)
+        coder.text(11, &passedOver)
+        coder.flag(12, &isAccepted)
+        coder.flag(13, &isSuperseded)
+    }
+}
+
+extension VolumeMove: WireMessage {
+    package static var empty: Self { Self(id: 0, of: .empty, to: .none) }
+
+    package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
+        coder.number(1, &id)
+        coder.message(2, &slot)
+        coder.id(3, &source)
+        coder.id(4, &target)
+        coder.texts(5, &names)
+        coder.number(6, &generation)
+        coder.time(7, &until)
+    }
+}
+
+extension VolumeTable.Common: WireMessage {
+    package static var empty: Self { Self() }
+
+    package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
+        coder.flag(1, &isPinnedByDefault)
+        coder.messages(2, &moves)
+        coder.time(3, &surveyedAt)
+        coder.nodes(4, &silentNodes)
+        coder.flag(5, &isRestored)
+    }
+}
+
+extension VolumeChange: WireMessage {
+    package static var empty: Self { Self(.choose) }
+
+    package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
+        coder.kind(1, &step)
+        coder.message(2, &slot)
+        coder.id(3, &node)
+        coder.number(4, &id)
+        coder.messages(5, &reports)
+        coder.time(6, &time)
+        coder.nodes(7, &silentNodes)
+    }
+}
+
+extension FieldCoder {
+    fileprivate mutating func nodes(_ field: Int, _ value: inout [NodeID]) {
+        var all = value.map(\.description)
+        texts(field, &all)
+        value = all.compactMap { NodeID($0) }
+        if value.count != all.count { refuse(field) }
+    }
+}
