@@ -43,13 +43,13 @@ struct SchedulingCost {
             cost.apply([
                 .createNode(manager, NodeSpec(), Certificate(), .manager),
                 .setManager(manager, ManagerStatus(raftID: RaftID(1), address: "m:2377")),
-                .raiseRules(.homes),
+                .raiseRules(.volumes),
             ])
             for _ in 0..<100 { cost.makeService(hasVolume: hasVolume) }
             for service in cost.services { cost.order(1_000, of: service) }
             cost.settle()
             cost.runAndDeleteTasks()
-            precondition(cost.store.state.homes.all.count == (hasVolume ? 100_000 : 0))
+            precondition(cost.store.state.volumes.allUses.count == (hasVolume ? 100_000 : 0))
             cost.spent = Spent()
             for service in cost.services { cost.order(1_000, of: service) }
             cost.settle()

@@ -90,7 +90,9 @@ extension Scheduler {
         guard let obstacle = order ?? missing else { return }
         for group in services[number].groups {
             for task in group.tasks.map(\.task.value) where task.cause == .wanted {
-                if order == nil, task.node != nil || turn.state.homes[task.homeKey] != nil {
+                if order == nil,
+                    task.node != nil || !turn.state.volumes.uses(of: task.serviceSlot).isEmpty
+                {
                     continue
                 }
                 turn.handled.insert(task.id)

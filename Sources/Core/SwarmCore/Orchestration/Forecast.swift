@@ -45,6 +45,10 @@ package struct Forecast: Sendable {
             if case .propose(let proposal, let at)? = leader.next() {
                 (commands, time, isProposal) = (proposal + commands, max(time, at), true)
             }
+            // The nodes are assumed to have no other volumes than they have reported.
+            if commands.isEmpty, let survey = store.state.awaitedSurvey {
+                commands = [.changeVolumes(survey)]
+            }
             if commands.isEmpty {
                 if changedAt.advanced(by: Self.quiet) < time, !isUpdating(watched) {
                     isComplete = true

@@ -87,7 +87,7 @@ package struct Leader: ~Copyable, Engine {
     /// Starts a leader term: `time` is the calendar time at `now`, `seed` a random number for new
     /// ids.
     package init(_ state: ClusterState, time: Timestamp, at now: Moment, seed: UInt64) {
-        self.state = state
+        self.state = state.withVolumeRecords
         clock = ClusterClock(time: max(time, state.newestTime), at: now)
         orchestrator = Orchestrator(state)
         scheduler = Scheduler(state)
@@ -103,11 +103,11 @@ package struct Leader: ~Copyable, Engine {
         case .applied(let state, let changes?):
             // New rules are news, although they may change no object.
             let hasNewRules = state.rulesVersion != self.state.rulesVersion
-            self.state = state
+            self.state = state.withVolumeRecords
             if changes.isEmpty, !hasNewRules { return }
             note(changes, at: now)
         case .applied(let state, nil):
-            self.state = state
+            self.state = state.withVolumeRecords
             clock.note(state.newestTime, at: now)
             orchestrator = Orchestrator(state)
             scheduler = Scheduler(state)
@@ -157,7 +157,7 @@ package struct Leader: ~Copyable, Engine {
         if orchestrator.hasMore { return (lastTurn, .due) }
         let due = [
             orchestrator.nextDue, allocationDue, scheduler.nextDue, keyRotation.due(in: state),
-            state.homes.moves.map(\.value.until).min(),
+            state.volumes.common.moves.map(\.until).min(),
         ].compactMap { $0 }.min()
         return (min(due.map { clock.moment(of: $0) } ?? .distantFuture, watch.nextLook), .due)
     }
@@ -253,7 +253,7 @@ extension Change {
         case .node(let step): step.new?.value.meta.updatedAt
         case .service(let step): step.new?.value.meta.updatedAt
         case .task(let step): step.new?.value.meta.updatedAt
-        case .network, .secret, .config, .home: nil
+        case .network, .secret, .config, .home, .volume: nil
         }
     }
 }

@@ -51,6 +51,7 @@ package struct Orchestrator: Sendable {
     package var hasMore: Bool { !dirty.isEmpty }
 
     package mutating func note(_ changes: [Change], in state: ClusterState) {
+        var changedVolumes: Set<String> = []
         for change in changes {
             switch change.content {
             case .service(let step):
@@ -75,11 +76,27 @@ package struct Orchestrator: Sendable {
                 {
                     dirty.insert(service.id)
                 }
+            case .volume(let event):
+                if event.value.name != "" { changedVolumes.insert(event.value.name) }
             case .cluster, .network, .secret, .config: break
             }
         }
+        if !changedVolumes.isEmpty { noteUsers(of: changedVolumes, in: state) }
         for (id, _) in held { dirty.insert(id) }
         held = SortedSet()
+    }
+
+    private mutating func noteUsers(of changedVolumes: Set<String>, in state: ClusterState) {
+        for (id, service) in state.services {
+            let mounts =
+                (service.value.spec.task.container?.mounts ?? [])
+                + (service.value.previousSpec?.task.container?.mounts ?? [])
+            if mounts.contains(where: {
+                changedVolumes.contains($0.source) || $0.source.contains("{")
+            }) {
+                dirty.insert(id)
+            }
+        }
     }
 
     private mutating func note(_ step: Change.Step<SwarmTask>) {

@@ -29,7 +29,7 @@ extension ServicePlan {
         // Limits the number of moves, in case the nodes that should take the tasks cannot.
         let movesMax = request == nil ? max(1, places.count * share / 100) : places.count
         guard places.allSatisfy({ $0.standing.count == 1 }) else { return }
-        if let place = moves.count < movesMax && homes == nil
+        if let place = moves.count < movesMax && !keepsData
             ? nextToMove(places, isAsked: request != nil) : nil
         {
             create(place, .rebalanced, desired: startsFirst(.rebalanced) ? goal : .ready)

@@ -30,9 +30,7 @@ extension ServicePlan {
 
     /// Whether a task has to stop before it has a successor.
     private mutating func isObsolete(_ task: Shared<SwarmTask>) -> Bool {
-        if let home = homes?[task.value.slot], task.value.node.map(home.value.evicts) == true {
-            return true
-        }
+        if task.value.template.value.hasMounts, state.evicts(task.value) { return true }
         // Neither a wait for a node nor a restart delay says anything about a changed spec.
         return
             (task.value.observed < .assigned

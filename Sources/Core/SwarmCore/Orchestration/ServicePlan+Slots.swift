@@ -30,7 +30,9 @@ extension ServicePlan {
         var missing = min(count, Self.startingMax - starting)
         var (slot, taken) = (UInt64(0), places.map(\.slot)[...])
         // Their numbers may have gaps, and may be part of the names of volumes.
-        let imported = state.homes.of(service.name).filter(\.value.value.awaitsFirstStart)
+        let imported = state.volumes.slots(of: service.name).filter {
+            $0.value.contains(where: \.awaitsFirstStart)
+        }
         if !imported.isEmpty {
             let used = Set(taken)
             for (slot, _) in imported where missing > 0 && !isFull && !used.contains(slot) {
@@ -55,7 +57,7 @@ extension ServicePlan {
     /// the most tasks.
     private func surplus(_ count: Int, of places: [TaskSlot]) -> Set<UInt64> {
         // A new deploy begins with the lowest slots, and has to find the data that was in use.
-        if homes != nil { return Set(places.suffix(count).map(\.slot)) }
+        if keepsData { return Set(places.suffix(count).map(\.slot)) }
         let ended = places.filter(\.standing.isEmpty).suffix(count).map(\.slot)
         let tasks = places.compactMap { place in
             let standing = place.standing

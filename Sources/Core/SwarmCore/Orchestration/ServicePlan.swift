@@ -18,8 +18,8 @@ struct ServicePlan {
     let rule: RestartRule
     let judge: PlacementCheck
     var idGenerator: IDGenerator
-    /// By slots; nil if the service gets none.
-    let homes: SortedMap<UInt64, Shared<Home>>?
+    /// Whether its slots keep to their data.
+    let keepsData: Bool
 
     /// Tasks that exceed their nodes' resources.
     let surplus: SortedSet<TaskID>
@@ -49,7 +49,7 @@ struct ServicePlan {
         self.commandsMax = commandsMax
         self.idGenerator = idGenerator
         self.surplus = surplus
-        homes = state.hasHomes(service) ? state.homes.of(service.name) : nil
+        keepsData = service.template.value.hasMounts && state.keepsData(service)
         rule = RestartRule(service.spec)
         judge = PlacementCheck(service.spec)
     }

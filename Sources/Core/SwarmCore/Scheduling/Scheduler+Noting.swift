@@ -8,7 +8,7 @@ extension Scheduler {
             case .node(let step): note(step.old, step.new)
             case .service(let step): note(step.old, step.new)
             case .cluster(let step): note(step.new)
-            case .network, .secret, .config, .home: break
+            case .network, .secret, .config, .home, .volume: break
             }
         }
     }

@@ -27,21 +27,23 @@ extension Scheduler {
             let (old, new) = (slot[0].value, slot[1].value.id)
             guard waiting.contains(new), !turn.needsNoNode(new), old.observed >= .assigned,
                 let id = old.node, most == 0 || slotCounts[id, default: 0] <= most,
-                let node = nodes.place(of: id), fits(filter, on: node, beside: old)
+                let node = nodes.place(of: id), nodes.fits(filter, on: node, beside: old)
             else { continue }
             let claims = nodes.loads[node].claim(filter.needs.generic) ?? []
             give(new, Gift(service: service, node: node, weight: weight, claims: claims), &turn)
             turn.handled.insert(new)
         }
     }
+}
 
+extension NodeTable {
     /// Whether a node fits but for the ports of the old task.
     func fits(_ filter: NodeFilter, on node: Int, beside old: SwarmTask) -> Bool {
-        guard let refusal = filter.refusal(of: nodes, at: node) else { return true }
+        guard let refusal = filter.refusal(of: self, at: node) else { return true }
         let own = TaskWeight(old.template).ports
         return refusal == .ports
             && filter.needs.ports.allSatisfy { port in
-                nodes.loads[node].ports.count { $0 == port } == own.count { $0 == port }
+                loads[node].ports.count { $0 == port } == own.count { $0 == port }
             }
     }
 }

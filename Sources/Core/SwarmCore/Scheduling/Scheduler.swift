@@ -87,7 +87,7 @@ package struct Scheduler: Sendable {
         guard turn.state.rulesVersion >= .homes, let service = turn.state.find(id),
             let number = services.place(of: id)
         else { return }
-        placeAtHomes(service, number, &turn)
+        placeAtData(service, number, &turn)
     }
 
     /// The working data of one call of `proposals`.
@@ -100,7 +100,7 @@ package struct Scheduler: Sendable {
         var given: [Gift] = []
         /// Tasks that were placed at their homes or beside the ones that they replace, or have to wait.
         var handled: Set<TaskID> = []
-        var volumes = VolumeNotes()
+        var volumes = DataPlacer.VolumeNotes()
         var refused: [Refused] = []
         var due: Timestamp?
 

@@ -1,0 +1,222 @@
+/// Which data a task means by a volume's name, and what keeps it from starting there.
+extension ClusterState {
+    /// The nodes that have the data of a mount; empty if it has none yet.
+    func places(
+        of mount: DataMount,
+        inSlot slot: UInt64,
+        _ use: VolumeUse?,
+        _ user: VolumeUser
+    ) -> [NodeID] {
+        if let use {
+            let own = volumes[use.name, use.node]
+            if use.isHeld || own?.mark.kind != .remote && (mount.isOwner || use.data != 0) {
+                return [use.node]
+            }
+        }
+        guard mount.name.isVolumeName else { return [] }
+        if use != nil || user.isSingle || !mount.isOwner { return candidates(for: mount, user) }
+        let others = volumes.services(using: mount.name).filter { $0 != user.name }
+        if !others.isEmpty, user.isJob || !mount.isWritten { return candidates(for: mount, user) }
+        // Replicas have a copy on each of their nodes, so only equal slots mean the same data.
+        let same = others.compactMap {
+            volumes.use(of: mount.name, by: ServiceSlot(service: $0, slot: slot))
+        }
+        .filter { $0.data != 0 && !isSeparate($0, from: user) }
+        return ((same.first(where: \.isWriter) ?? same.first)?.node).map { [$0] } ?? []
+    }
+
+    /// How likely a record has the data that a new user means, the most likely first.
+    private enum Evidence: Comparable {
+        case writer, removedWriter, remote, contents, job, olderCopy
+    }
+
+    private func candidates(for mount: DataMount, _ user: VolumeUser) -> [NodeID] {
+        let (records, judge) = (
+            volumes.records(of: mount.name), PlacementCheck(user.service.value.spec)
+        )
+        let ranked = records.compactMap { record -> (node: NodeID, evidence: Evidence)? in
+            let uses = volumes.uses(of: record.name, on: record.node, limit: 1)
+            let writers = uses.filter(\.isWriter)
+            if uses.isEmpty || record.mark.data == 0 {
+                // Only its node's report speaks for it, and that never overrides constraints.
+                guard node(record.node).map(judge.fits) == true else { return nil }
+            } else if uses.contains(where: { isSeparate($0, from: user) }) {
+                return nil
+            }
+            switch record.mark.kind {
+            case .remote: return (record.node, .remote)
+            case _ where !writers.isEmpty:
+                return (
+                    record.node, writers.contains { active($0) != nil } ? .writer : .removedWriter
+                )
+            case .current where !record.isEmpty && !record.isMissing:
+                return (record.node, .contents)
+            case .current: return record.isOwned ? (record.node, .job) : nil
+            default:
+                let isLast = !records.contains { $0.isOwned && $0.mark.data == record.mark.data }
+                return mount.isPinned && isLast && !record.isEmpty ? (record.node, .olderCopy) : nil
+            }
+        }
+        let best = ranked.map(\.evidence).min()
+        return ranked.filter { $0.evidence == best }.map(\.node)
+    }
+
+    /// Whether a use is of another existing service, whose constraints share no node with the user's.
+    func isSeparate(_ use: VolumeUse, from user: VolumeUser) -> Bool {
+        guard use.slot.service != user.name, let other = active(use)?.user else { return false }
+        let (own, theirs) = (
+            PlacementCheck(user.service.value.spec), PlacementCheck(other.service.value.spec)
+        )
+        if node(use.node).map(own.fits) == true { return false }
+        let allowed = nodes.lazy.map(\.value.value).filter(theirs.fits)
+        // A service whose only node was removed still means the data that was there.
+        return allowed.contains { _ in true } && !allowed.contains(where: own.fits)
+    }
+
+    /// Whether this service or any other user of the data pins it.
+    package func isPinned(_ mount: DataMount, on node: NodeID) -> Bool {
+        if mount.isPinned || !mount.name.isVolumeName { return mount.isPinned }
+        let mounts = volumes.uses(of: mount.name, on: node, limit: 1).map { active($0)?.mount }
+        if mounts.contains(where: { $0?.isPinned == true }) { return true }
+        guard mounts.contains(nil), volumes[mount.name, node]?.wasPinned == true else {
+            return false
+        }
+        // A renamed service pins the data before its first task has a node.
+        return services.contains { _, service in
+            service.value.template.value.hasMounts && !service.value.isPendingDelete
+                && volumes.use(
+                    of: mount.name,
+                    by: ServiceSlot(service: service.value.name, slot: 1)
+                ) == nil
+                && VolumeUser(service, in: self).mounts(inSlot: 1).contains {
+                    $0.name == mount.name && $0.isPinned
+                }
+        }
+    }
+
+    /// Why a slot must not start on a record's volume, with the command that ends the wait.
+    func obstacle(
+        to mount: DataMount,
+        at record: VolumeRecord,
+        _ use: VolumeUse?,
+        of slot: ServiceSlot
+    ) -> String? {
+        if let move = volumes.move(of: record.name, on: record.node) {
+            return "it is being moved to \(hostname(of: move.target))"
+        }
+        var choice: String {
+            slot.slot == 0
+                ? "'waggle volume accept \(slot.service)'"
+                : "'waggle volume move --no-copy \(name(of: slot)) \(record.hostname)'"
+        }
+        let isOwn = use?.node == record.node && record.mark.kind != .remote
+        if record.mark.isBarred
+            || isOwn && (record.mark.kind != .current || use?.data != record.mark.data)
+        {
+            let flaw = record.mark.kind == .unfinished ? "unfinished" : "outdated"
+            return
+                "the copy on \(record.hostname) is \(flaw); start the node that has the current one, or use this one with \(choice)"
+        }
+        if record.isMissing || record.wasLost, isPinned(mount, on: record.node) {
+            return
+                "it was removed; to start with what is there now, run 'waggle volume accept \(name(of: slot))'"
+        }
+        guard record.isMoved, let source = unmarkedSource(of: record) else { return nil }
+        return
+            "\(source.hostname) has not marked its copy as outdated yet; if that node is gone, run \(choice)"
+    }
+
+    /// Until the source of a move has its mark, a restored backup could start a task on it.
+    private func unmarkedSource(of record: VolumeRecord) -> VolumeRecord? {
+        let mark = VolumeMark(.outdated, data: record.mark.data, generation: record.mark.generation)
+        return volumes.records(of: record.name).first {
+            $0.mark == mark && $0.stage != .marked && nodes[$0.node] != nil
+        }
+    }
+
+    /// The service beside which a new one would be a second writer with the same program.
+    func twin(of user: VolumeUser, _ mount: DataMount, on node: NodeID) -> String? {
+        guard mount.isWritten, mount.name.isVolumeName, user.policy != .shared else { return nil }
+        let uses = volumes.uses(of: mount.name, on: node, limit: 1).filter { !$0.isSuperseded }
+        if uses.contains(where: { $0.slot.service == user.name }) { return nil }
+        let twin = uses.first { use in
+            guard let (other, theirs) = active(use) else { return false }
+            return theirs.isWritten && other.policy != .shared && other.runsSameProgram(as: user)
+                && !isIdle(other)
+        }
+        return isPinned(mount, on: node) ? twin?.slot.service : nil
+    }
+
+    /// The uses of other services that write to a pinned volume which a task writes to.
+    package func otherWriters(beside task: SwarmTask) -> [VolumeUse] {
+        guard let user = volumeUser(of: task), let node = task.node else { return [] }
+        return user.mounts(inSlot: task.slot).filter {
+            $0.isWritten && $0.name.isVolumeName && isPinned($0, on: node)
+        }
+        .flatMap { volumes.uses(of: $0.name, on: node, limit: 1) }
+        .filter { $0.slot.service != user.name && $0.isWriter && active($0) != nil }
+    }
+
+    /// Whether a service neither has a task nor is about to get one.
+    func isIdle(_ user: VolumeUser) -> Bool {
+        (user.isJob || user.service.value.spec.mode == .replicated(replicas: 0))
+            && countTasks(of: user.service.value.id) { $0.value.isLive } == 0
+    }
+
+    /// Whether the slots of a service keep to their data.
+    func keepsData(_ service: Service) -> Bool {
+        guard rulesVersion >= .homes, let user = volumeUser(named: service.name) else {
+            return false
+        }
+        let uses = volumes.slots(of: service.name).first { _ in true }?.value ?? []
+        return user.mounts(inSlot: uses.first?.slot.slot ?? 1).contains { mount in
+            uses.first { $0.name == mount.name }.map { $0.data != 0 } ?? mount.isOwner
+        }
+    }
+
+    /// Whether the nodes have to be asked for their volumes before a task is placed.
+    func needsSurvey(_ mounts: [DataMount], _ uses: [VolumeUse], _ user: VolumeUser) -> Bool {
+        rulesVersion >= .volumes && !user.isGlobal
+            && mounts.contains { mount in
+                let use = uses.first { $0.name == mount.name }
+                return mount.name.isVolumeName && use?.isHeld != true
+                    && use?.service != user.service.value.id
+            }
+    }
+
+    /// Whether a task has to stop because its data is being moved, or is not what it was told.
+    func evicts(_ task: SwarmTask) -> Bool {
+        guard task.observed >= .assigned, let node = task.node else { return false }
+        let uses = volumes.uses(of: task.serviceSlot)
+        if task.observed < .running, task.volumes.contains(where: { isStale($0, on: node) }) {
+            return true
+        }
+        let isUnbound = { (claim: VolumeClaim) in
+            task.slot > 0 && !uses.contains { $0.name == claim.name }
+        }
+        guard
+            !volumes.common.moves.isEmpty || uses.contains(where: \.isHeld)
+                || task.volumes.contains(where: isUnbound),
+            let user = volumeUser(of: task)
+        else { return false }
+        return user.mounts(inSlot: task.slot).contains { mount in
+            if volumes.move(of: mount.name, on: node) != nil { return true }
+            if let use = uses.first(where: { $0.name == mount.name }) {
+                return use.isHeld && use.node != node
+            }
+            // A reader that has started before the first writer follows it.
+            guard task.slot > 0, !mount.isOwner, !task.volumes.isEmpty else { return false }
+            let places = candidates(for: mount, user).filter {
+                volumes[mount.name, $0]?.isOwned == true
+            }
+            return !places.isEmpty && !places.contains(node)
+        }
+    }
+
+    private func isStale(_ claim: VolumeClaim, on node: NodeID) -> Bool {
+        guard let record = volumes[claim.name, node] else { return claim.stage != .planned }
+        if record.mark.kind == .remote { return false }
+        return record.mark.isBarred
+            || claim.mark.data != 0 && (record.isMissing || record.mark != claim.mark)
+    }
+}

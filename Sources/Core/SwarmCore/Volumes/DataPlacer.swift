@@ -1,0 +1,304 @@
+/// Sends tasks to their data, and keeps them off outdated volumes.
+struct DataPlacer {
+    typealias Turn = Scheduler.Turn
+
+    let nodes: NodeTable
+    /// The tasks of the service on each node.
+    let counts: TaskCounts
+
+    /// How long a task waits for a node that is up but takes no tasks, as while its engine restarts.
+    private static let enginePatience = Duration.seconds(60)
+
+    enum Verdict {
+        case place(Int)
+        case wait(Reason.Code, String)
+        case nextTurn
+        case anyNode
+    }
+
+    /// What the waiting tasks of one spec have in common.
+    struct VolumeRequest {
+        let user: VolumeUser
+        let filter: NodeFilter
+        var overviews: [String: VolumeOverview] = [:]
+    }
+
+    /// One mount of a waiting task.
+    struct DataNeed {
+        let mount: DataMount
+        let use: VolumeUse?
+        /// The nodes that have its data.
+        var places: [NodeID] = []
+    }
+
+    func fits(_ task: Shared<SwarmTask>, on node: Int, _ request: borrowing VolumeRequest) -> Bool {
+        request.filter.refusal(of: nodes, at: node) == nil
+            && !task.value.template.value.isFull(counts[node])
+    }
+
+    /// The node with the fewest tasks among those that fit.
+    func best(of some: [Int], for task: Shared<SwarmTask>, _ request: VolumeRequest) -> Int? {
+        some.filter { fits(task, on: $0, request) }.min {
+            (counts[$0], nodes.loads[$0].figures.tasks) < (
+                counts[$1], nodes.loads[$1].figures.tasks
+            )
+        }
+    }
+
+    func verdict(
+        for task: Shared<SwarmTask>,
+        _ uses: [VolumeUse],
+        _ request: inout VolumeRequest,
+        _ turn: inout Turn
+    ) -> Verdict {
+        let mounts = request.user.mounts(inSlot: task.value.slot)
+        var needs = mounts.map { mount in
+            DataNeed(mount: mount, use: uses.first { $0.name == mount.name })
+        }
+        if let node = task.value.node {
+            return obstacle(to: task, needs, on: node, &request, turn) ?? .anyNode
+        }
+        if turn.state.needsSurvey(mounts, uses, request.user),
+            let wait = awaitSurvey(task, needs, &turn)
+        {
+            return wait
+        }
+        for use in uses
+        where use.awaitsFirstStart && !mounts.contains(where: { $0.name == use.name }) {
+            needs.append(
+                DataNeed(
+                    mount: DataMount(name: use.name, isWritten: false, isPinned: false),
+                    use: use
+                )
+            )
+        }
+        for place in needs.indices {
+            needs[place].places = turn.state.places(
+                of: needs[place].mount,
+                inSlot: task.value.slot,
+                needs[place].use,
+                request.user
+            )
+        }
+        let atData = verdictAtData(for: task, needs, &request, &turn)
+        if case .wait? = atData { return atData ?? .nextTurn }
+        let isSettled = atData != nil && needs.allSatisfy { $0.use?.isSuperseded == false }
+        let verdict = atData ?? verdictElsewhere(for: task, needs, uses, &request, &turn)
+        return isSettled ? verdict : claim(mounts, for: task, verdict, &turn)
+    }
+
+    /// Returns nil if the task has no data yet, or has to do without it.
+    private func verdictAtData(
+        for task: Shared<SwarmTask>,
+        _ needs: [DataNeed],
+        _ request: inout VolumeRequest,
+        _ turn: inout Turn
+    ) -> Verdict? {
+        let placed = needs.filter { !$0.places.isEmpty }
+        guard let first = placed.first else { return nil }
+        var binding: [DataNeed] = []
+        for need in placed {
+            let isShared = overview(of: need.mount, &request, turn).isShared
+            let isPinned =
+                need.mount.isPinned
+                || isShared && need.places.contains { turn.state.isPinned(need.mount, on: $0) }
+            if let wait = ambiguity(of: need, isPinned: isPinned, task, &request, &turn) {
+                return wait
+            }
+            if isPinned || need.use?.isHeld == true { binding.append(need) }
+        }
+        var options = first.places.filter { node in placed.allSatisfy { $0.places.contains(node) } }
+        if options.isEmpty {
+            options = (binding.first ?? first).places.filter { node in
+                binding.allSatisfy { $0.places.contains(node) }
+            }
+        }
+        guard var node = options.first else { return split(binding, task, turn) }
+        if binding.isEmpty, let joined = joinWriter(task, needs, &request, turn) { return joined }
+        if options.count > 1,
+            let best = best(of: options.compactMap(nodes.place), for: task, request)
+        {
+            node = nodes.loads[best].node.id
+        }
+        if let wait = obstacle(to: task, needs, on: node, &request, turn) { return wait }
+        return verdict(
+            for: task,
+            on: node,
+            needs: binding.isEmpty ? placed : binding,
+            mustWait: !binding.isEmpty,
+            &request,
+            &turn
+        )
+    }
+
+    private func split(_ needs: [DataNeed], _ task: Shared<SwarmTask>, _ turn: Turn) -> Verdict {
+        let places = needs.map {
+            "\($0.mount.name) on \(turn.state.record(of: $0.mount.name, on: $0.places[0]).hostname)"
+        }
+        return .wait(
+            .waitsForHome,
+            "its volumes are on different nodes: \(places.joined(separator: ", ")); bring them together with 'waggle volume move \(turn.state.name(of: task.value.serviceSlot)) NODE'"
+        )
+    }
+
+    /// The wait of a pinned task if several nodes have data that it may mean.
+    private func ambiguity(
+        of need: DataNeed,
+        isPinned: Bool,
+        _ task: Shared<SwarmTask>,
+        _ request: inout VolumeRequest,
+        _ turn: inout Turn
+    ) -> Verdict? {
+        let diverged = overview(of: need.mount, &request, turn).diverged
+        guard need.places.count > 1 || !diverged.isEmpty, need.use?.isHeld != true else {
+            return nil
+        }
+        var records = need.places.map { turn.state.record(of: need.mount.name, on: $0) }
+        if records.count == 1 {
+            let own = records[0]
+            if isPinned {
+                records += diverged.filter { $0.mark.data == own.mark.data && $0.node != own.node }
+            }
+        } else {
+            let peers = peers(of: request.user, mounting: [need.mount], &turn)
+            let isAwaited =
+                !isPinned
+                && peers.contains { $0.isSingle && $0.sources.contains(where: \.isPinned) }
+            guard request.user.isSingle && need.mount.isPinned || isAwaited else { return nil }
+            records.removeAll { $0.isEmpty || $0.mark.kind == .remote }
+        }
+        guard records.count > 1 else { return nil }
+        let hostnames = records.map(\.hostname).sorted().prefix(10).joined(separator: ", ")
+        return .wait(
+            .waitsForHome,
+            "its volume \(need.mount.name) has data on \(hostnames); choose one with 'waggle volume move --no-copy \(turn.state.name(of: task.value.serviceSlot)) NODE'"
+        )
+    }
+
+    /// The wait of a task that must not start on the volumes of a node.
+    func obstacle(
+        to task: Shared<SwarmTask>,
+        _ needs: [DataNeed],
+        on node: NodeID,
+        _ request: inout VolumeRequest,
+        _ turn: borrowing Turn
+    ) -> Verdict? {
+        for need in needs {
+            guard let record = turn.state.volumes[need.mount.name, node] else { continue }
+            var why = turn.state.obstacle(
+                to: need.mount,
+                at: record,
+                need.use,
+                of: task.value.serviceSlot
+            )
+            if why == nil, overview(of: need.mount, &request, turn).isShared,
+                let twin = turn.state.twin(of: request.user, need.mount, on: node)
+            {
+                why =
+                    "\(twin) writes to it with the same image and command; remove \(twin), or give \(request.user.name) the label \(ServiceLabel.volumes)=shared"
+            }
+            if let why { return Self.waiting(for: [record], why) }
+        }
+        return nil
+    }
+
+    static func waiting(for records: [VolumeRecord], _ why: String) -> Verdict {
+        let subject =
+            (records.count == 1 ? "volume " : "volumes ")
+            + records.map(\.name).joined(separator: ", ")
+        return .wait(.waitsForHome, "waiting for its \(subject) on \(records[0].hostname): \(why)")
+    }
+
+    /// Returns nil if the node cannot take the task, and it need not wait.
+    private func verdict(
+        for task: Shared<SwarmTask>,
+        on id: NodeID,
+        needs: [DataNeed],
+        mustWait: Bool,
+        _ request: inout VolumeRequest,
+        _ turn: inout Turn
+    ) -> Verdict? {
+        func waiting(_ why: String, isGone: Bool) -> Verdict {
+            let name = turn.state.name(of: task.value.serviceSlot)
+            let advice =
+                isGone
+                ? "if it is gone for good, run 'waggle volume move --no-copy \(name) NODE'"
+                : "to move the data, run 'waggle volume move \(name) NODE'"
+            return Self.waiting(
+                for: needs.map { turn.state.record(of: $0.mount.name, on: id) },
+                "\(why); \(advice)"
+            )
+        }
+        guard let node = nodes.place(of: id) else {
+            let isExpected = turn.state.expectedNodes.contains { $0.id == id }
+            return mustWait
+                ? waiting(
+                    "that node \(isExpected ? "has not joined yet" : "has left the swarm")",
+                    isGone: true
+                ) : nil
+        }
+        let waitingForOld = Verdict.wait(.waitsForOldTask, "waits for the task before it")
+        if fits(task, on: node, request) {
+            return needs.contains { hasStoppingWriter($0, on: id, &request, turn) }
+                ? waitingForOld : .place(node)
+        }
+        let state = nodes.loads[node].node.value
+        if state.status.state == .down {
+            return mustWait ? waiting("that node is down", isGone: true) : nil
+        }
+        let lacks = turn.state.lacks(of: id, for: task.value.serviceSlot)
+        if lacks.isEmpty {
+            return canStartFirst(task, on: node, request, turn) ? .place(node) : waitingForOld
+        }
+        if !mustWait {
+            let limit = WaitingTask(task).since.advanced(by: Self.enginePatience)
+            guard state.spec.availability == .active, !state.takesTasks, turn.time < limit else {
+                return nil
+            }
+            turn.wait(until: limit)
+        }
+        return waiting(lacks.joined(separator: ", "), isGone: false)
+    }
+
+    /// Whether a task that was removed may still write; nodes of earlier versions do not wait for it.
+    private func hasStoppingWriter(
+        _ need: DataNeed,
+        on node: NodeID,
+        _ request: inout VolumeRequest,
+        _ turn: borrowing Turn
+    ) -> Bool {
+        var uses = need.use.map { [$0] } ?? []
+        if need.mount.isWritten, overview(of: need.mount, &request, turn).isShared {
+            uses += turn.state.volumes.uses(of: need.mount.name, on: node, limit: 1).filter(
+                \.isWriter
+            )
+        }
+        for use in uses {
+            guard let last = turn.state.find(use.task), last.value.isLive, last.value.node == node
+            else { continue }
+            if last.value.desired == .remove
+                || turn.state.find(use.service)?.value.isPendingDelete == true
+            {
+                return true
+            }
+        }
+        return false
+    }
+
+    /// Whether only the ports and the count of the old task are in the way, which it hands over.
+    private func canStartFirst(
+        _ task: Shared<SwarmTask>,
+        on node: Int,
+        _ request: borrowing VolumeRequest,
+        _ turn: borrowing Turn
+    ) -> Bool {
+        let id = nodes.loads[node].node.id
+        guard request.user.service.value.updateConfig?.order == .startFirst,
+            task.value.cause == .updated, !turn.state.bindsPorts(task.value.template),
+            let old = turn.state.tasks(in: task.value.serviceSlot).first(where: {
+                $0.isStanding && $0.node == id
+            })
+        else { return false }
+        return nodes.fits(request.filter, on: node, beside: old)
+    }
+}
