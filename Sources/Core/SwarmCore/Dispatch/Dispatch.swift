@@ -152,6 +152,9 @@ package struct Dispatch: ~Copyable, Engine {
                 if let node = task.node, sessions[node] != nil { news.changedNodes.insert(node) }
             }
         case .service(let step):
+            if step.old?.value.volumeSources ?? [] != step.new?.value.volumeSources ?? [] {
+                renewWelcome()
+            }
             if let id = (step.new ?? step.old)?.value.id,
                 step.old?.value.names ?? [:] != step.new?.value.names ?? [:]
             {
@@ -167,7 +170,7 @@ package struct Dispatch: ~Copyable, Engine {
             for task in state.tasks(of: id) {
                 if let node = task.node, sessions[node] != nil { news.changedNodes.insert(node) }
             }
-        case .secret, .config, .home: break
+        case .secret, .config, .home, .volume: break
         }
     }
 

@@ -22,12 +22,16 @@ package struct LogQuery: Hashable, Sendable {
         case examination = 1
         /// A request of `docker exec`, `cp` or the like for the task's container.
         case container = 2
-        /// One end of `waggle volume move`.
+        /// A move by a manager before `NodeLevel.marks`, which is refused.
         case volumes = 3
         /// A survey of the node's local builds, or one end of a copy.
         case images = 4
         /// A query or an explanation from one of the node's resolvers, or the node's problems.
         case questions = 5
+        /// A question of the `VolumeSurveyor`.
+        case volumeSurvey = 6
+        /// One end of `waggle volume move`.
+        case move = 7
     }
 
     package var purpose = Purpose.log

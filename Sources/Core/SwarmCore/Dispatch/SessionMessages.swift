@@ -144,6 +144,8 @@ package struct Welcome: Hashable, Sendable {
     package var wantsRenewal = false
     /// The leader's.
     package var level = NodeLevel.first
+    /// The volumes that a prune has to keep; see `VolumeNames`.
+    package var volumes: [String] = []
 
     package init() {}
 }

@@ -1,0 +1,167 @@
+/// A node's answer about one volume.
+package struct VolumeReport: Hashable, Sendable {
+    package var name: String
+    /// What the record said when the node was asked; the answer is void if that has changed.
+    package var asked: VolumeClaim?
+    /// Nil if the node has no such volume.
+    package var found: VolumeSighting?
+
+    /// Takes the question and its answer.
+    package init(_ name: String, asked: VolumeClaim?, found: VolumeSighting?) {
+        (self.name, self.asked, self.found) = (name, asked, found)
+    }
+}
+
+/// How the records follow the disks.
+extension ClusterState {
+    mutating func take(_ report: VolumeReport, from node: NodeID, _ stamp: Stamp) {
+        let known = volumes[report.name, node]
+        guard known?.claim == report.asked, volumes.move(of: report.name, on: node) == nil else {
+            return
+        }
+        guard let found = report.found else {
+            if let known, known.stage != .planned { lose(known, stamp) }
+            return
+        }
+        if let mark = found.mark, mark != known?.mark,
+            let former = formerRecord(of: found, on: node)
+        {
+            // The former node may not count as down yet. After a restore, another machine may have its id.
+            let isReplaced =
+                hostname(of: former.node) != former.hostname
+                || former.isMissing && volumes.common.isRestored
+            guard isReplaced || nodes[former.node]?.value.status.state == .down else { return }
+            rekey(former, to: node, stamp)
+            point(
+                volumes.uses(of: report.name, on: node).filter { $0.data == known?.mark.data },
+                at: record(of: report.name, on: node)
+            )
+        }
+        var record = record(of: report.name, on: node)
+        record.isEmpty = found.isEmpty
+        if !found.isLocal {
+            (record.mark, record.stage, record.isMissing) = (VolumeMark(.remote), .exists, false)
+            point(volumes.uses(of: record.name, on: node), at: record)
+            return write(record, stamp)
+        }
+        compare(record, with: found, stamp)
+    }
+
+    private mutating func compare(_ known: VolumeRecord, with found: VolumeSighting, _ stamp: Stamp)
+    {
+        var record = known
+        if record.mark.kind == .remote,
+            !volumes.uses(of: record.name, on: record.node, limit: 1).isEmpty
+        {
+            return erase(record, stamp)
+        }
+        if record.mark.data == 0, found.mark == nil {
+            (record.mark, record.stage) = (VolumeMark(), .exists)
+        } else if found.mark == record.mark || !found.canMark {
+            (record.stage, record.isMissing, record.hostname) = (
+                .marked, false, hostname(of: record.node)
+            )
+        } else if record.claim.verdict(on: found) == .needsMark {
+            record.isMissing = false
+        } else if let mark = found.mark,
+            mark.generation >= record.mark.generation || !record.isOwned
+                || mark.data != record.mark.data && record.stage == .marked
+        {
+            return adopt(mark, for: record, stamp)
+        } else {
+            return lose(record, stamp)
+        }
+        write(record, stamp)
+    }
+
+    /// The record that the same machine had before it left the swarm and joined again.
+    private func formerRecord(of found: VolumeSighting, on node: NodeID) -> VolumeRecord? {
+        volumes.records(of: found.name).first { other in
+            other.node != node && volumes.move(of: other.name, on: other.node) == nil
+                && (other.hostname == hostname(of: node)
+                    ? other.mark.data == found.mark?.data
+                    : other.mark == found.mark && nodes[other.node] == nil)
+        }
+    }
+
+    /// Notes that the volume of a record is gone.
+    private mutating func lose(_ old: VolumeRecord, _ stamp: Stamp) {
+        let uses = volumes.uses(of: old.name, on: old.node, limit: 1)
+        let isNeeded =
+            old.isOwned && old.wasPinned
+            || uses.contains { services[$0.service] != nil || active($0)?.mount.isPinned == true }
+        guard isNeeded, old.mark.data != 0 else { return erase(old, stamp) }
+        if old.isMissing { return }
+        var record = old
+        // From now on, only a volume with its mark counts as its return.
+        (record.isMissing, record.stage) = (true, old.stage == .installed ? .installed : .marked)
+        write(record, stamp)
+        announce(
+            VolumeEvent(kind: .missing, name: old.name, slot: uses.first?.slot, to: old.hostname),
+            stamp
+        )
+        reconcile(old.mark.data, of: old.name, stamp)
+    }
+
+    /// Takes a mark that the log does not know, from before a restore or from another swarm.
+    private mutating func adopt(_ mark: VolumeMark, for old: VolumeRecord, _ stamp: Stamp) {
+        var record = old
+        record.hostname = hostname(of: old.node)
+        (record.mark, record.stage, record.isMissing, record.isMoved) = (
+            mark, .marked, false, false
+        )
+        write(record, stamp)
+        // The id of data that never got its mark was only a guess.
+        if old.stage != .marked, old.mark.generation == 0 {
+            point(volumes.uses(of: old.name, on: old.node), at: record)
+        }
+        for data in [old.mark.data, mark.data] where data != 0 {
+            reconcile(data, of: old.name, stamp)
+        }
+    }
+
+    /// Leaves one current copy of a set of data: the one with the latest mark.
+    private mutating func reconcile(_ data: UInt64, of name: String, _ stamp: Stamp) {
+        let records = volumes.records(of: name)
+        func uses(of record: VolumeRecord) -> [VolumeUse] {
+            volumes.uses(of: name, on: record.node).filter { $0.data == data }
+        }
+        let current = records.filter { $0.isOwned && $0.mark.data == data }
+        let ranked = current.map { ($0, $0.isMissing ? -1 : uses(of: $0).count) }
+        guard
+            let best = ranked.max(by: {
+                ($0.0.mark.generation, $0.1) < ($1.0.mark.generation, $1.1)
+            })?.0
+        else { return }
+        for var record in records
+        where record.node != best.node && volumes.move(of: name, on: record.node) == nil {
+            let (users, isCurrent) = (uses(of: record), current.contains(record))
+            // Without a restore, no other node's word takes tasks from their copy.
+            if isCurrent, !users.isEmpty, !volumes.common.isRestored { continue }
+            if !users.isEmpty {
+                // A still later copy is on a node that has not reported yet.
+                if record.mark.data == data, record.mark.kind == .outdated,
+                    record.mark.generation > best.mark.generation
+                {
+                    continue
+                }
+                hold(users, at: best)
+                announce(
+                    VolumeEvent(
+                        kind: .found,
+                        name: name,
+                        slot: users[0].slot,
+                        from: record.hostname,
+                        to: best.hostname
+                    ),
+                    stamp
+                )
+            }
+            guard isCurrent, record.isMissing || record.mark.generation < best.mark.generation
+            else { continue }
+            record.mark = VolumeMark(.earlier, data: data, generation: record.mark.generation + 1)
+            record.stage = .exists
+            if record.isMissing { erase(record, stamp) } else { write(record, stamp) }
+        }
+    }
+}
