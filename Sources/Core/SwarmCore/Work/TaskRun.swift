@@ -56,6 +56,8 @@ struct TaskRun {
         var isParked = false
         /// Whether its secrets and configs may have a directory.
         var areStored = false
+        /// The local volumes that it writes to, also after managers have deleted it; nil if not known.
+        var written: [String]?
     }
 
     struct Running {
@@ -123,6 +125,11 @@ struct TaskRun {
         graceSeconds = grace.map { max($0.components.seconds, 0) }
         status = task?.status ?? TaskStatus()
         reporting.note.ports = status.ports
+        files.written = task.map { task in
+            guard task.template.value.hasMounts else { return [] }
+            let mounts = LocalMounts(task.template.value.spec, Labels())
+            return mounts.names(mounts.kept, for: task)
+        }
         if status.state == .running { process.isReleased = .yes }
         if status.state.isTerminal {
             end = status
@@ -136,6 +143,17 @@ struct TaskRun {
     var isWanted: Bool {
         guard let task else { return false }
         return task.desired < .shutdown && !task.observed.isTerminal
+    }
+
+    /// Whether this task may still write to the volumes of another one that takes its place.
+    func holdsUp(_ new: TaskRun) -> Bool {
+        guard id != new.id, !isWanted || end != nil,
+            container.isUnseen || container.sight?.isRunning == true
+                || running?.step.isForward == true,
+            files.written?.contains(where: { new.files.written?.contains($0) == true }) ?? true
+        else { return false }
+        guard let task else { return true }
+        return task.desired == .remove || task.serviceSlot == new.task?.serviceSlot
     }
 
     /// Whether nothing of a deleted task is left.

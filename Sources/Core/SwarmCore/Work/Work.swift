@@ -279,7 +279,8 @@ package struct Work: ~Copyable, Engine {
     /// Shows at a task that has not started why it waits.
     private mutating func explain(_ id: TaskID, _ problem: String, at now: Moment) {
         guard var run = runs[id], run.isWanted, run.end == nil,
-            run.status.state < .starting || run.isAtGate, run.status.error != problem
+            run.status.state < .starting || run.isAtGate || run.container.sight?.state == .created,
+            run.status.error != problem
         else { return }
         run.status.error = problem
         run.reporting.since = now
@@ -371,9 +372,17 @@ package struct Work: ~Copyable, Engine {
         guard let step, !run.files.isParked || !step.isForward else { return }
         if now < run.attempts.notBefore {
             timers.insert(Timer(moment: run.attempts.notBefore, task: id))
+        } else if case .start = step, awaitsWriter(run) {
+            timers.insert(Timer(moment: now.advanced(milliseconds: 100), task: id))
+            explain(id, "waiting for the last writer of its volume to stop", at: now)
         } else {
             begin(step, for: run, at: now)
         }
+    }
+
+    private func awaitsWriter(_ run: TaskRun) -> Bool {
+        run.task?.volumes.isEmpty == false && run.files.written != []
+            && runs.values.contains { $0.holdsUp(run) }
     }
 
     private mutating func begin(_ step: Step, for run: TaskRun, at now: Moment) {
