@@ -6,9 +6,9 @@ import Testing
 
 @Suite("Homes in a simulated swarm")
 struct HomeSimulationTests {
-    @Test("tasks keep to their data while nodes fail, leaders change and moves are abandoned")
+    @Test("tasks keep to their data while nodes fail, leaders change and managers are upgraded")
     func seeds() {
-        var kinds: Set<Home.Place.Kind> = []
+        var kinds: Set<VolumeMark.Kind> = []
         for seed: UInt64 in Seeds.of(1...100, atLeast: 15) {
             var plan = ClusterPlan()
             (plan.seed, plan.nodes, plan.tasks, plan.isWild, plan.hasVolumes) = (
@@ -17,10 +17,8 @@ struct HomeSimulationTests {
             let world = ClusterWorld(plan)
             world.run()
             #expect(world.checks.violation?.text == nil, "seed \(seed)")
-            let homes = world.store.state.homes.all
-            #expect(!homes.contains { $0.move != nil })
-            kinds.formUnion(homes.flatMap(\.others).map(\.kind))
+            kinds.formUnion(world.store.state.volumes.allRecords.map(\.mark.kind))
         }
-        #expect(kinds == [.earlier, .outdated, .unfinished])
+        #expect(kinds.isSuperset(of: [.current, .diverged]))
     }
 }

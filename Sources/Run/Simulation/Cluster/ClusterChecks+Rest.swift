@@ -129,7 +129,7 @@ extension ClusterChecks {
         }
         let free = state.allNodes.first { node in
             (task.node == nil || task.node == node.id)
-                && state.homes[task.homeKey]?.admits(node.id, for: service) != false
+                && state.lets(task, runOn: node.id)
                 && PlacementJudge.flaw(of: node, for: task.template.value.spec) == nil
                 && ClusterCount.Load(node, state.tasks(on: node.id)).hasRoom(for: service)
         }

@@ -101,7 +101,7 @@ package struct ClusterChecks: Sendable {
             case .node(let step):
                 if let new = step.new?.value { count.note(new) }
                 hold(step.old?.value.holdings ?? [], step.new?.value.holdings ?? [])
-            case .cluster, .secret, .config, .home: break
+            case .cluster, .secret, .config, .home, .volume: break
             }
         }
     }

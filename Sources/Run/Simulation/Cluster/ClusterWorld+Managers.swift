@@ -50,6 +50,10 @@ extension ClusterWorld {
                 note(.refused)
             } else {
                 apply(entry)
+                // These nodes have no disks to report.
+                if plan.hasVolumes, let survey = store.state.awaitedSurvey {
+                    propose([.changeVolumes(survey)], at: time, .user(nil))
+                }
             }
             notify()
             if violation == nil, leader != nil {
@@ -118,7 +122,7 @@ extension ClusterWorld {
             case .service(let step):
                 lastChange = now
                 figures.note(step.old?.value, step.new?.value, at: now)
-            case .cluster, .node, .network, .secret, .config, .home: lastChange = now
+            case .cluster, .node, .network, .secret, .config, .home, .volume: lastChange = now
             }
         }
     }

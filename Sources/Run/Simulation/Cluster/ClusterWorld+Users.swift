@@ -66,7 +66,6 @@ extension ClusterWorld {
         guard now < plan.seconds * 1_000_000_000 else { return }
         let gap = timings.gapMilliseconds
         schedule(.mischief, in: generator.within(1...(2 * gap)) * 1_000_000)
-        if plan.hasVolumes { moveHomes() }
         if extras.isLucky(percent: 30), let place = extras.pick(Array(agents.indices)) {
             upgrade(place)
         }
