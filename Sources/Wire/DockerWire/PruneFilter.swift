@@ -36,3 +36,26 @@ package struct PruneFilter: Sendable {
         return admits(labels, created: Timestamp(nanoseconds: (seconds + 1) * 1_000_000_000))
     }
 }
+
+/// The filters of `docker volume prune`.
+package struct VolumePruneFilter: Sendable {
+    /// Whether the prune is for named volumes too, as each one was before API 1.42.
+    package let removesNamed: Bool
+    private let filters: Filters
+
+    /// Throws: `DockerFault` for a filter that Docker refuses too.
+    package init(_ request: DockerRequest) throws(DockerFault) {
+        filters = try Filters(request, allowed: ["all", "label", "label!"])
+        removesNamed =
+            request.version < DockerVersion(major: 1, minor: 42)
+            || filters.values("all").contains { ["true", "1", "t"].contains($0.lowercased()) }
+    }
+
+    /// Whether an unused volume with these labels is removed.
+    package func admits(_ own: [String: String]) -> Bool {
+        var labels = Labels()
+        for key in own.keys.sorted() { labels[key] = own[key] }
+        return filters.admits(labels: labels)
+            && (filters.values("label!").isEmpty || !filters.admits(labels: labels, key: "label!"))
+    }
+}

@@ -1,3 +1,4 @@
+import Transfers
 import Agent
 import DockerWire
 import HTTPAPI
@@ -98,6 +99,7 @@ final class ContainerRoutes: Sendable {
         case .listContainers: return try await list(request, proxy)
         case .container(let name, .inspect): return await inspect(name, request, proxy)
         case .diskUsage: return await usage(request, proxy)
+        case .pruneVolumes: return try await swarm.pruneVolumes(request)
         case .pruneContainers: return try await proxy.prune(request.docker)
         case .createContainer:
             guard let body = Self.creation(request) else { return nil }

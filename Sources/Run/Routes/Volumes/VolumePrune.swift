@@ -1,0 +1,77 @@
+import Agent
+import DockerWire
+import HTTPAPI
+import JSONWire
+import LinuxSystem
+import Logging
+import SwarmCore
+import Transfers
+import Waiting
+
+extension LocalNode {
+    /// Answers `docker volume prune` if the engine has a volume to keep; nil if it has none.
+    ///
+    /// The engine's filters know no names, so the other volumes are removed one by one.
+    func pruneVolumes(_ request: ClientRequest) async throws -> DockerReply? {
+        if await node().membership == .inactive { return nil }
+        let parts = running
+        let filter = try VolumePruneFilter(request.docker)
+        guard filter.removesNamed else { return nil }
+        guard let engine = parts.agent?.engine else {
+            throw DockerFault(
+                503,
+                "cannot tell which volumes the swarm's services use; try again once 'waggle status' shows no problem"
+            )
+        }
+        var sources = await parts.manager?.current(isWriting: false)?.volumeSources
+        if sources == nil, let welcome = parts.welcome, welcome.level >= .marks {
+            sources = welcome.volumes
+        }
+        let names = sources.map(VolumeNames.init)
+        let all = try await engine.volumes().filter(\.isPlain)
+        let kept = await onThread {
+            // Without a list from the leader, any named volume may be a service's.
+            Set(
+                all.filter {
+                    names?.spares((try? $0.sighting()) ?? VolumeSighting($0.name)) ?? !$0
+                        .isAnonymous
+                }.map(\.name)
+            )
+        }
+        if kept.isEmpty { return nil }
+        var (removed, spared, bytes) = ([String](), [String](), UInt64(0))
+        for volume in try await engine.volumes(["dangling": ["true"]])
+        where volume.isPlain && filter.admits(volume.labels) {
+            if kept.contains(volume.name) {
+                spared.append(volume.name)
+            } else if all.contains(where: { $0.name == volume.name }) {
+                let size = await onThread { try? FileTree(volume.path).measure().bytes }
+                guard
+                    (try? await engine.delete("/volumes/" + EngineClient.escape(volume.name)))
+                        != nil
+                else { continue }
+                removed.append(volume.name)
+                bytes &+= size ?? 0
+            }
+        }
+        if !spared.isEmpty {
+            environment.logger.info(
+                "a prune has kept volumes of services",
+                metadata: ["volumes": "\(spared.joined(separator: ","))"]
+            )
+        }
+        let notes = spared.sorted().map {
+            "(kept \($0), which a service \(names == nil ? "may use" : "uses"))"
+        }
+        // The `docker` command prints nothing but that list.
+        let isCommand = request.http.header("User-Agent")?.hasPrefix("Docker-Client/") == true
+        return .json([
+            "VolumesDeleted": .strings(removed + (isCommand ? notes : [])),
+            "SpaceReclaimed": .integer(bytes), "VolumesKept": .strings(spared.sorted()),
+        ])
+    }
+}
+
+extension LocalVolume {
+    fileprivate var isAnonymous: Bool { name.utf8.count == 64 && name.allSatisfy(\.isHexDigit) }
+}
