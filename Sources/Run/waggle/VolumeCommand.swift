@@ -8,7 +8,7 @@ struct VolumeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "volume",
         abstract: "Show where the data of tasks is, and move it.",
-        subcommands: [List.self, Move.self]
+        subcommands: [List.self, Move.self, Accept.self, Default.self]
     )
 
     struct List: AsyncParsableCommand {
@@ -28,6 +28,8 @@ struct VolumeCommand: AsyncParsableCommand {
                 Views.table(homes, ["TASK", "VOLUMES", "HOME", "STATE", "OTHER DATA"]) { home in
                     let others = (home["others"]?.arrayValue ?? []).map {
                         "\(Table.cell($0["kind"])) on \(Table.cell($0["node"]))"
+                            + ($0["volumes"] == home["volumes"]
+                                ? "" : " (\(Table.cell($0["volumes"])))")
                     }
                     return ["task", "volumes", "node"].map { Table.cell(home[$0]) } + [
                         Table.cell(home["state"]) + (home["pinned"] == true ? ", pinned" : ""),
@@ -38,11 +40,57 @@ struct VolumeCommand: AsyncParsableCommand {
         }
     }
 
+    struct Accept: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Let a task go on with the volumes that it has now.",
+            discussion:
+                "Use it after a failover, or to start afresh after a volume was removed. It deletes no data."
+        )
+
+        @Argument(help: "Task, such as db.1, or a service for all of its tasks.") var task: String
+        @OptionGroup var socket: SocketOption
+
+        func run() async throws {
+            let reply = try await socket.daemon(for: "volume", "accept").send(
+                "POST",
+                ["swarm", "volumes", "accept"],
+                query: [.init("task", task)]
+            )
+            let accepted = try JSONValue(parsing: reply.body)["accepted"]?.arrayValue ?? []
+            for problem in accepted {
+                Console.write("accepted: \(Table.printable(Table.cell(problem)))")
+            }
+            Console.write("\(Table.printable(task)) goes on with the volumes that it has now")
+        }
+    }
+
+    struct Default: AsyncParsableCommand {
+        enum Value: String, CaseIterable, ExpressibleByArgument { case pinned, failover }
+
+        static let configuration = CommandConfiguration(
+            abstract: "Show or set whether volumes are pinned without a label.",
+            discussion:
+                "'pinned' pins each named local volume that a service with one task writes to."
+        )
+
+        @Argument(help: "New default.") var value: Value?
+        @OptionGroup var socket: SocketOption
+
+        func run() async throws {
+            let reply = try await socket.daemon(for: "volume", "default").send(
+                value == nil ? "GET" : "POST",
+                ["swarm", "volumes", "default"],
+                query: value.map { [.init("value", $0.rawValue)] } ?? []
+            )
+            Console.write(Table.cell(try JSONValue(parsing: reply.body)["default"]))
+        }
+    }
+
     struct Move: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Stop a task, copy its volumes to another node, and start it there.",
             discussion:
-                "It deletes no data. If it is interrupted, the task starts again at its old home."
+                "All tasks that use these volumes go along. It deletes no data. If it is interrupted, the task starts again at its old home."
         )
         private static let lineBytesMax = 1 << 16
 

@@ -21,6 +21,7 @@ package struct PageEvent: Sendable {
                     step.new?.value.meta.updatedAt
                 )
             case .service(let step): written = step.new?.value.meta.updatedAt
+            case .volume(let event): owner = event.value.slot?.service
             case .home(let step): owner = step.new?.value.key.service
             default: break
             }
@@ -47,7 +48,9 @@ package struct PageEvent: Sendable {
         case .task(let step):
             let name = step.new.map { $0.value.name(on: node) } ?? task
             return "Task \(name) failed on \(node)\(why)."
-        case .home:
+        case .volume(let event) where event.value.kind == .missing:
+            return "The volume \(event.value.name) of \(task) on \(node) was removed."
+        case .home, .volume:
             if let old = details["earlier"] {
                 return "Task \(task) moved to \(node), and left its data on \(old)."
             }

@@ -115,10 +115,10 @@ extension SpecReview {
             )
         }
         guard let value = spec.annotations.labels[label], value != "anywhere" else { return }
-        guard value == "pinned" else {
-            throw Self.invalid(label, "it is neither pinned nor anywhere", example: "pinned")
+        guard value == "pinned" || value == "shared" else {
+            throw Self.invalid(label, "it is not pinned, shared or anywhere", example: "pinned")
         }
-        guard state.rulesVersion >= .homes else {
+        guard state.rulesVersion >= (value == "shared" ? .volumes : .homes) else {
             throw DockerFault(
                 409,
                 "cannot use the label \(label): upgrade Waggle on all managers first"

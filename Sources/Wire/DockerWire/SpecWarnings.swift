@@ -118,10 +118,15 @@ extension SpecReview {
     }
 
     private func sharedVolumes(in spec: ServiceSpec) -> [String] {
-        guard spec.update?.order == .startFirst else { return [] }
-        return LocalMounts(spec).kept.map {
-            "with start-first, the old and the new task both use \($0.prefix(64)); a database needs stop-first"
-        }
+        let name = spec.annotations.name
+        let open =
+            state.volumes.slots(of: name).isEmpty
+            ? [] : state.volumeProblems.filter { $0.service == name }.prefix(3).map(\.text)
+        guard spec.update?.order == .startFirst else { return open }
+        return open
+            + LocalMounts(spec).kept.map {
+                "with start-first, the old and the new task both use \($0.prefix(64)); a database needs stop-first"
+            }
     }
 
     private func ignored(in spec: ServiceSpec) -> [Ignored] {

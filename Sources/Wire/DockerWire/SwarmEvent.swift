@@ -38,7 +38,7 @@ package struct SwarmEvent: Sendable {
         case .network(let step): self.init(step, "network", at: time)
         case .secret(let step): self.init(step, "secret", at: time)
         case .config(let step): self.init(step, "config", at: time)
-        case .cluster, .task, .home: return nil
+        case .cluster, .task, .home, .volume: return nil
         }
     }
 

@@ -5,7 +5,7 @@ package import SwarmCore
 /// What the page shows of the service or the node that is open.
 extension SwarmOverview {
     /// Those that need attention come first.
-    private static let tasksMax = 200
+    static let tasksMax = 200
 
     /// Null if there is no such service.
     package func details(
@@ -27,9 +27,7 @@ extension SwarmOverview {
             } ?? .null
         json["build"] = .optional(service.spec.task.container?.build?.shortDigest)
         json["homes"] = .array(
-            state.homes.of(service.name).prefix(Self.tasksMax).map {
-                $0.value.value.json(in: state)
-            }
+            state.homes(of: service.name, limit: Self.tasksMax)
         )
         json["events"] = PageEvent.json(
             events.filter { $0.service == service.name },

@@ -14,7 +14,7 @@ package struct SwarmOverview {
     private let node: DockerNode
 
     package init(_ state: ClusterState, _ node: DockerNode) {
-        self.state = state
+        self.state = state.withVolumeRecords
         self.node = node
     }
 
@@ -92,9 +92,11 @@ package struct SwarmOverview {
                 ]
             } ?? .null,
             "homes": .array(
-                state.homes.of(service.name).lazy.filter { !$0.value.value.others.isEmpty }.prefix(
-                    Self.problemsMax
-                ).map { $0.value.value.json(in: state) }
+                Array(
+                    state.homes(of: service.name, limit: Self.tasksMax).filter {
+                        $0["others"] != []
+                    }.prefix(Self.problemsMax)
+                )
             ),
             "problemCount": .integer(problems.count),
             "problems": .array(

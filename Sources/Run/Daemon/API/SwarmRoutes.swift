@@ -100,13 +100,20 @@ struct SwarmRoutes: Sendable {
             try await ServiceRoutes(swarm: swarm).run(job: parameter("name"))
             return .done
         case ("volumes", "GET"): return .json(try await ServiceRoutes(swarm: swarm).volumes())
+        case ("volumes/accept", "POST"):
+            return .json(try await ServiceRoutes(swarm: swarm).acceptVolumes(of: parameter("task")))
+        case ("volumes/default", "GET"), ("volumes/default", "POST"):
+            let value = request.method == "POST" ? parameter("value") : nil
+            return .json(try await ServiceRoutes(swarm: swarm).volumeDefault(value))
+        case ("volumes/default", _):
+            return RouteError.method(request.method, allowed: ["GET", "HEAD", "POST"]).response
         case ("rebalance", "POST"):
             return .json(try await ServiceRoutes(swarm: swarm).rebalance(parameter("service")))
         case ("backup", _), ("jobs", _), ("doctor", _), ("overview", _), ("resolver", _),
             ("volumes", _), ("problems", _), ("zone", _):
             return RouteError.method(request.method, allowed: ["GET", "HEAD"]).response
         case ("restore", _), ("reconnect", _), ("jobs/run", _), ("rebalance", _),
-            ("volumes/move", _), ("query", _):
+            ("volumes/move", _), ("volumes/accept", _), ("query", _):
             return RouteError.method(request.method, allowed: ["POST"]).response
         default: return RouteError.notFound(request.path).response
         }

@@ -100,6 +100,13 @@ extension MetricsText {
             "Free IPv4 addresses by network.",
             manager.networks.map { Sample([("network", $0.name)], $0.free) }
         )
+        writer.family(
+            "waggle_cluster_volume_problems",
+            .gauge,
+            "Volumes that tasks run without, or wait for in vain, by service.",
+            Dictionary(grouping: manager.volumeProblems, by: \.service).sorted { $0.key < $1.key }
+                .map { Sample([("service", $0.key)], $0.value.count) }
+        )
         write(manager.port)
     }
 }

@@ -15,6 +15,7 @@ struct SwarmReading: Sendable {
         /// The number of tasks in each state; under nil, those whose state is unknown.
         let tasks: [TaskState?: Int]
         var networks: [NetworkRoom] = []
+        var volumeProblems: [VolumeProblem] = []
     }
 
     var manager: Manager?

@@ -33,7 +33,8 @@ extension SwarmService<SwarmHost> {
                 tasks: state.allTasks.reduce(into: [:]) {
                     $0[$1.isLost(in: state) ? nil : $1.observed, default: 0] += 1
                 },
-                networks: NetworkRoom.all(in: state)
+                networks: NetworkRoom.all(in: state),
+                volumeProblems: state.volumeProblems
             )
         }
         return reading

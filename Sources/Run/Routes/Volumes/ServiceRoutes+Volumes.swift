@@ -1,3 +1,4 @@
+import Transfers
 package import DockerWire
 package import HTTPAPI
 package import JSONWire
@@ -6,10 +7,67 @@ import SwarmCore
 
 /// What `waggle volume` asks of a manager.
 extension ServiceRoutes {
-    /// All homes.
+    /// Where each slot has its data.
     package func volumes() async throws(DockerFault) -> JSONValue {
-        let state = try await state(isWriting: false)
-        return .array(state.homes.all.map { $0.json(in: state) })
+        let state = try await state(isWriting: false).withVolumeRecords
+        return .array(state.volumes.services.flatMap { state.homes(of: $0) })
+    }
+
+    /// Whether volumes are pinned without a label; `value` changes that first.
+    package func volumeDefault(_ value: String?) async throws(DockerFault) -> JSONValue {
+        guard let value else {
+            return [
+                "default": try await state(isWriting: false).volumes.common.isPinnedByDefault
+                    ? "pinned" : "failover"
+            ]
+        }
+        guard ["pinned", "failover"].contains(value) else {
+            throw DockerFault(400, "the default is either pinned or failover")
+        }
+        try await propose(
+            VolumeChange(value == "pinned" ? .pinByDefault : .failOverByDefault),
+            in: try await state(isWriting: true)
+        )
+        return ["default": .string(value)]
+    }
+
+    /// Lets a task, or all tasks of a service, go on with the volumes that they have now.
+    package func acceptVolumes(of name: String) async throws(DockerFault) -> JSONValue {
+        let state = try await state(isWriting: true)
+        let service =
+            state.service(named: name)?.name ?? (state.volumes.slots(of: name).isEmpty ? nil : name)
+        var slot = ServiceSlot(service: service ?? "", slot: 0)
+        if service == nil { slot = try state.serviceSlot(named: name) }
+        let change = VolumeChange(.accept, slot, id: KernelRandom.uint64())
+        let left = Set(try await propose(change, in: state).volumeProblems)
+        return [
+            "accepted": .strings(
+                state.volumeProblems.filter { !left.contains($0) }.map {
+                    String($0.text.prefix { $0 != ";" })
+                }
+            )
+        ]
+    }
+
+    /// Tries the change first, since a manager with earlier rules would halt at the command.
+    @discardableResult
+    private func propose(
+        _ change: VolumeChange,
+        in state: ClusterState
+    ) async throws(DockerFault) -> ClusterState {
+        guard let manager = swarm.manager else { throw .noLeader }
+        let result: ClusterState
+        do throws(Rejection) { result = try state.trying(change) } catch { throw Self.fault(error) }
+        if let rejection = try await manager.propose([.changeVolumes(change)], isRemoval: true)
+            .first?.rejection
+        {
+            throw Self.fault(rejection)
+        }
+        return result
+    }
+
+    private static func fault(_ rejection: Rejection) -> DockerFault {
+        DockerFault(rejection.kind == .notFound ? 404 : 409, rejection.message)
     }
 
     /// Throws a refusal before the task is stopped; the answer is a stream of progress lines.
@@ -21,60 +79,34 @@ extension ServiceRoutes {
     ) async throws -> APIAnswer {
         let state = try await state(isWriting: true)
         guard let manager = swarm.manager else { throw DockerFault.noLeader }
-        let (key, target) = (try state.homeKey(named: task), try state.moveTarget(named: node))
-        let change = HomeChange(
-            copies ? .begin : .set,
+        let (key, target) = (try state.serviceSlot(named: task), try state.moveTarget(named: node))
+        let change = VolumeChange(
+            copies ? .begin : .choose,
             key,
-            to: target.id,
-            move: KernelRandom.uint64()
+            node: target.id,
+            id: KernelRandom.uint64()
         )
-        let home: Home
-        do throws(Rejection) { home = try state.home(for: change) } catch {
-            throw DockerFault(error.kind == .notFound ? 404 : 409, error.message)
-        }
-        let lacks = state.lacks(of: target.id, for: key)
-        guard lacks.isEmpty else {
-            throw DockerFault(
-                409,
-                "\(target.hostname) cannot run \(task): \(lacks.joined(separator: ", "))"
-            )
-        }
-        let mounts = state.service(named: key.service)?.spec.task.container?.mounts ?? []
-        var copy: VolumeCopy?
-        if copies, let source = state.node(home.place.node) {
-            let unfinished = home.others.filter { $0.node == target.id && $0.kind == .unfinished }
-                .flatMap(\.volumes)
-            let order = VolumeCall.Order(
-                move: String(change.move, radix: 16),
-                volumes: home.place.namedVolumes,
-                tasks: state.tasks(in: key).map { "\($0.id)" },
-                bindSources: mounts.filter {
-                    $0.kind == .bind && $0.bind?.makesSource != true && !$0.source.contains("{")
-                }.map(\.source),
-                replaceable: replaces ? home.place.namedVolumes : unfinished
-            )
-            copy = try await VolumeCopy(order, from: source, to: target, by: manager.port)
-        }
-        let left = mounts.filter {
-            copies && $0.kind != .tmpfs && !$0.source.contains("{")
-                && !home.place.namedVolumes.contains($0.source)
-        }
+        let mover: Mover
+        do throws(Rejection) {
+            mover = try Mover(change, replaces: replaces, in: state, at: Clock.now())
+        } catch { throw Self.fault(error) }
+        let lines = MoveDriver(manager).start(mover)
+        let first = await lines.first { _ in true }
+        if case .done(let error?)? = first { throw DockerFault(409, error) }
         return .stream(APIResponse(status: 200, contentType: "application/jsonl", body: [])) {
-            [copy] output in
-            @Sendable func write(_ line: JSONValue) async throws {
-                try await output.write(line.bytes + [0x0a])
+            output in
+            try await output.write(Self.line(first))
+            for await line in lines where line != .done(error: nil) {
+                try await output.write(Self.line(line))
             }
-            let move = VolumeMove(manager: manager, change: change) {
-                try await write(["status": .string($0)])
-            }
-            for mount in left {
-                try await move.progress("not copied: the mount at \(mount.target)")
-            }
-            do {
-                try await move.run(copy)
-            } catch let fault as DockerFault {
-                try await write(["error": .string(fault.message)])
-            }
+        }
+    }
+
+    private static func line(_ output: Mover.Output?) -> [UInt8] {
+        switch output {
+        case .say(let text): (["status": .string(text)] as JSONValue).bytes + [0x0a]
+        case .done(let text?): (["error": .string(text)] as JSONValue).bytes + [0x0a]
+        default: []
         }
     }
 }

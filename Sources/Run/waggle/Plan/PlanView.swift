@@ -30,6 +30,9 @@ struct PlanView {
             return "! \(Table.cell(item["task"])) would start on \(Table.cell(item["to"])), "
                 + "without its data in \(volumes.joined(separator: ", ")) on \(Table.cell(item["from"]))"
         }
+        lines += list("sharedVolumes").map {
+            "! \(Table.cell($0["task"])) and \(Table.cell($0["service"])) would both write to \(Table.cell($0["volume"]))"
+        }
         lines += list("refused").map { "! refused: \(Table.cell($0))" }
         if report["complete"] == false {
             lines.append("! the update is too long to list all of its tasks")

@@ -6,7 +6,7 @@ struct TaskForecast {
     /// The parts of the plan's document.
     private(set) var lists: [(key: String, list: [JSONValue])] = [
         ("started", []), ("restarted", []), ("stopped", []), ("unplaced", []),
-        ("leavingVolumes", []),
+        ("leavingVolumes", []), ("sharedVolumes", []),
     ]
     private(set) var isComplete = true
 
@@ -44,23 +44,60 @@ struct TaskForecast {
         }
         let unplaced = forecast.unplaced.values.filter { $0.service.map(services.contains) == true }
             .sorted { $0.shortName < $1.shortName }
-        let leaving = new.compactMap { task -> JSONValue? in
-            guard let home = before.homes[task.homeKey]?.place, home.node != task.node,
-                let volumes = forecast.state.homes[task.homeKey]?.place.volumes.filter(
-                    home.volumes.contains
-                ),
-                !volumes.isEmpty
-            else { return nil }
-            return [
-                "task": name(task), "volumes": .strings(volumes), "from": .string(home.hostname),
-                "to": .optional(task.node.flatMap { after.node($0)?.hostname }),
-            ]
+        let known = before.withVolumeRecords
+        let leaving = new.flatMap { task in
+            Self.dataLeft(by: task, known, forecast.state).map { hostname, volumes -> JSONValue in
+                [
+                    "task": name(task), "volumes": .strings(volumes), "from": .string(hostname),
+                    "to": .optional(task.node.flatMap { after.node($0)?.hostname }),
+                ]
+            }
+        }
+        let sharing = new.flatMap { task in
+            forecast.state.otherWriters(beside: task).filter {
+                known.volumes.use(of: $0.name, by: task.serviceSlot) == nil
+            }
+            .map {
+                [
+                    "task": name(task), "volume": .string($0.name),
+                    "service": .string($0.slot.service),
+                ] as JSONValue
+            }
         }
         let all = [
             new.filter { !taken.contains(Forecast.Place($0)) }.map(name),
             new.filter { taken.contains(Forecast.Place($0)) }.map(name), stopped.map(name),
             unplaced.map { ["task": name($0), "reason": .optional($0.reason?.text)] }, leaving,
+            sharing,
         ]
         lists = zip(lists, all).map { ($0.key, $1) }
+    }
+
+    /// The volumes whose data a new task does not get, by their nodes; it may no longer mount them.
+    private static func dataLeft(
+        by task: SwarmTask,
+        _ before: ClusterState,
+        _ after: ClusterState
+    ) -> [(String, [String])] {
+        guard after.volumeUser(named: task.serviceSlot.service)?.policy != .anywhere else {
+            return []
+        }
+        let mounted = after.volumeUser(of: task)?.mounts(inSlot: task.slot).map(\.name) ?? []
+        var left: [String: Set<String>] = [:]
+        func note(_ name: String, on node: NodeID) {
+            guard let record = before.volumes[name, node], record.mark.kind != .remote,
+                node != task.node || record.isMissing || !mounted.contains(name)
+            else { return }
+            left[record.hostname, default: []].insert(name)
+        }
+        let isNew = before.findService(named: task.serviceSlot.service) == nil
+        for use in before.currentUses(of: task.serviceSlot)
+        where !isNew || mounted.contains(use.name) {
+            note(use.name, on: use.isWriter ? use.awayOn ?? use.node : use.node)
+        }
+        for use in after.volumes.uses(of: task.serviceSlot) where mounted.contains(use.name) {
+            note(use.name, on: use.node)
+        }
+        return left.sorted { $0.key < $1.key }.map { ($0.key, $0.value.sorted()) }
     }
 }
