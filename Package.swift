@@ -254,11 +254,19 @@ let package = Package(
             swiftSettings: house
         ),
         .target(
+            name: "Transfers",
+            dependencies: [
+                "Agent", "Base", "ClusterPort", "DockerWire", "HTTPClient", "JSONWire", "LinuxSystem", "OpenSSL", "SwarmCore", "Waiting",
+            ],
+            path: "Sources/Run/Transfers",
+            swiftSettings: house
+        ),
+        .target(
             name: "Routes",
             dependencies: [
                 "Agent", "Base", "ClusterPort", "DataPlane", "DockerWire", "Gate", "HTTPAPI",
                 "HTTPClient", "JSONWire", "LinuxSystem", "Manager", "Names", "Node", "NodeStore",
-                "OpenSSL", "Overlay", "SwarmCore", "Waiting", logging,
+                "OpenSSL", "Overlay", "SwarmCore", "Transfers", "Waiting", logging,
             ],
             path: "Sources/Run/Routes",
             swiftSettings: house
@@ -270,7 +278,7 @@ let package = Package(
                 "JSONWire", "Containers", "Gossip", "GossipWire", "GossipNode", "ClusterWire",
                 "Agent", "ClusterPort", "DataPlane", "DockerWire", "HTTPClient", "Journal",
                 "JournalWire", "Manager", "OpenSSL", "Overlay", "Raft", "RaftNode", "SwarmCore",
-                "Configuration", "Node", "NodeStore", "Routes", "Waiting", logging,
+                "Configuration", "Node", "NodeStore", "Routes", "Transfers", "Waiting", logging,
                 unixSignals,
             ],
             path: "Sources/Run/Daemon",
@@ -423,7 +431,7 @@ let package = Package(
             [
                 "Agent", "Base", "ClusterPort", "Daemon", "DataPlane", "DockerWire", "HTTPAPI",
                 "HTTPClient", "InProcess", "JSONWire", "LinuxSystem", "Names", "Node", "NodeStore",
-                "OpenSSL", "Overlay", "Routes", "SimulatedEngine", "SwarmCore", "Waiting", logging,
+                "OpenSSL", "Overlay", "Routes", "SimulatedEngine", "SwarmCore", "Transfers", "Waiting", logging,
             ]
         ),
         tests("JSONWire", ["JSONWire"]),

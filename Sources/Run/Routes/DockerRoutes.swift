@@ -1,3 +1,4 @@
+import Transfers
 import Base
 import DockerWire
 package import HTTPAPI

@@ -1,3 +1,4 @@
+package import Transfers
 package import Agent
 package import ClusterPort
 package import DockerWire
@@ -21,23 +22,17 @@ package protocol LocalNode: AnyObject, Sendable {
 }
 
 /// The manager that runs on this node.
-package protocol LocalManager: AnyObject, Sendable {
+package protocol LocalManager: TransferManager {
     var node: NodeID { get }
-    /// For calls to other nodes.
-    var port: ManagerPort { get }
+
     var events: EventHistory { get }
-    /// The newest state that it has applied.
-    var state: ClusterState { get }
+
     /// The error for a change that no leader takes.
     var faultWithoutLeader: DockerFault { get }
-    /// The state now and after each change, until the manager stops.
-    func states() -> any AsyncSequence<ClusterState, Never>
-    /// The same, also when a leader comes or goes; nil until the manager has replayed its log.
+    /// Like `states`, also when a leader comes or goes; nil until the manager has replayed its log.
     func standings() -> any AsyncSequence<(state: ClusterState, hasLeader: Bool)?, Never>
     /// The state with everything that was committed before; nil without a leader.
     func current(isWriting: Bool) async -> ClusterState?
-    /// Applies commands as one entry; a nearly full disk takes only removals.
-    func propose(_ commands: [Command], isRemoval: Bool) async throws(DockerFault) -> [Outcome]
 }
 
 /// The parts of a node that run at one moment; all are nil outside of a swarm.
@@ -46,6 +41,9 @@ package struct RunningParts: Sendable {
     package var manager: (any LocalManager)?
     package var agent: Agent?
     package var images: ImageStore?
+    package var volumes: NodeVolumes?
+    /// What the leader has last said about the swarm.
+    package var welcome: Welcome?
     package var standalone: StandaloneContainers?
     package var networkEvents: NetworkEvents?
     package var paths: PathMonitor?
@@ -112,8 +110,18 @@ extension LocalNode {
             try await TaskCall(environment: environment, task: containers.assignment.tasks[task])
                 .serve(call)
         }
-        calls.register(.volumes) { [weak self] call, _, _ in
-            try await VolumeCall.serve(call, with: self?.running.agent?.engine)
+        calls.register(.volumes) { _, _, _ in
+            throw CallFailure.refused("upgrade Waggle on all managers first")
+        }
+        for purpose in [LogQuery.Purpose.volumeSurvey, .move] {
+            calls.register(purpose) { [weak self] call, _, _ in
+                guard let parts = self?.running, let volumes = parts.volumes,
+                    let engine = parts.agent?.engine
+                else {
+                    throw CallFailure.refused("its container engine does not answer")
+                }
+                try await (purpose == .move ? volumes.serveMove : volumes.serveSurvey)(call, engine)
+            }
         }
         calls.register(.images) { [weak self] call, _, _ in
             try await ImageCall.serve(call, on: self?.running)

@@ -1,3 +1,4 @@
+import Transfers
 import DockerWire
 package import JSONWire
 import Manager

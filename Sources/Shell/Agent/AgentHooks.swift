@@ -35,6 +35,11 @@ package struct AgentHooks: Sendable {
             spec,
             _ in spec.image
         }
+        /// Throws `NotReady` unless the task's volumes are those that managers expect.
+        package var checkVolumes: @Sendable (SwarmTask, EngineClient) async throws -> Void = {
+            _,
+            _ in
+        }
         /// Tells the operator of something that does not make a task fail.
         package var warn: @Sendable (String) -> Void = { _ in }
     }

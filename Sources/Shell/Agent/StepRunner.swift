@@ -64,8 +64,13 @@ struct StepRunner: Sendable {
             } else {
                 _ = try await hooks.machine.findBuild(spec, engine)
             }
-        case .create: return .container(try await create(task))
-        case .start(let container): return try await start(container, of: task)
+        case .create:
+            // The engine would create a missing volume.
+            try await hooks.machine.checkVolumes(task, engine)
+            return .container(try await create(task))
+        case .start(let container):
+            try await hooks.machine.checkVolumes(task, engine)
+            return try await start(container, of: task)
         case .wire(let pid):
             let ports = try await hooks.wire(task, pid)
             if !ports.isEmpty || hooks.engineNetworks(task).isEmpty { return .wired(ports) }

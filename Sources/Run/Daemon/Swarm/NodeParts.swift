@@ -1,3 +1,4 @@
+import Transfers
 import Agent
 import DockerWire
 import LinuxSystem
@@ -14,6 +15,7 @@ final class NodeParts: Sendable {
     /// Nil without a container engine.
     let agent: Agent?
     let images: ImageStore
+    let volumes = NodeVolumes()
     let networks: any NodeNetworks
     private let machine: DockerNode.Machine
     private let jobs: AsyncStream<NetworkUpkeep.Job>.Continuation
@@ -31,6 +33,7 @@ final class NodeParts: Sendable {
         hooks.machine.warn = { logger.warning("\($0)") }
         let images = ImageStore(platform: machine.platform)
         hooks.machine.findBuild = { try await images.reference(for: $0, $1) }
+        hooks.machine.checkVolumes = volumes.check
         let own = AgentNode(id: node.id, hostname: machine.name, platform: machine.platform)
         let agent = settings.engineSocket.map { socket in
             Agent(socketPath: socket, node: own, hooks: hooks) { node.post(.work($0)) }

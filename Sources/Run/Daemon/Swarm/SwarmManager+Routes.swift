@@ -1,3 +1,4 @@
+import Transfers
 import DockerWire
 import Journal
 import Raft

@@ -1,3 +1,4 @@
+import Transfers
 import Base
 import ClusterPort
 import ClusterWire
@@ -134,6 +135,7 @@ final class SwarmManager: Sendable {
         identity = Mutex(member.identity)
         late.set(raft)
         try leadership.start { [raft] entry, end in raft.propose(entry) { end(ProposalEnd($0)) } }
+        Task { await surveyVolumes() }
         let views = board.values()
         let delivery = ImageDelivery(port: port, source: node.images)
         Task { await delivery.run(views.map { $0.isLeading ? $0.state : nil }) }

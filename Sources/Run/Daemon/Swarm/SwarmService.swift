@@ -47,6 +47,9 @@ final class SwarmService<Machine: ServingHost>: LocalNode {
         parts.member = status.phase.activeMember
         (parts.manager, parts.agent) = (status.manager, status.parts?.agent)
         parts.images = status.parts?.images
+        (parts.volumes, parts.welcome) = (
+            status.parts?.volumes, status.parts?.node.orders.value.swarm
+        )
         return parts
     }
 

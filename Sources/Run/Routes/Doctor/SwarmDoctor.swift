@@ -1,3 +1,4 @@
+import Transfers
 import Base
 import ClusterPort
 import DockerWire

@@ -65,7 +65,7 @@ package final class EventHistory: EventSource {
 extension Change {
     fileprivate var hasEvent: Bool {
         switch content {
-        case .cluster, .task, .home: false
+        case .cluster, .task, .home, .volume: false
         case .config, .network, .node, .secret, .service: true
         }
     }

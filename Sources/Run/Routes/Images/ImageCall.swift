@@ -1,3 +1,4 @@
+import Transfers
 import Agent
 import ClusterPort
 import DockerWire

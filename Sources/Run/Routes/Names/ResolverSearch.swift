@@ -1,3 +1,4 @@
+import Transfers
 import Base
 package import ClusterPort
 import DockerWire

@@ -1,3 +1,4 @@
+import Transfers
 import ClusterPort
 import DockerWire
 import HTTPAPI

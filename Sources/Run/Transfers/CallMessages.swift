@@ -1,14 +1,15 @@
-import ClusterPort
+package import ClusterPort
 import FoundationEssentials
 import SwarmCore
 
 extension Encodable {
     /// As JSON.
-    var callBytes: [UInt8] { (try? JSONEncoder().encode(self)).map { Array($0) } ?? [] }
+    package var callBytes: [UInt8] { (try? JSONEncoder().encode(self)).map { Array($0) } ?? [] }
 }
 
 extension Decodable {
-    init(callBytes bytes: [UInt8]) throws {
+    /// From JSON.
+    package init(callBytes bytes: [UInt8]) throws {
         self = try JSONDecoder().decode(Self.self, from: Data(bytes))
     }
 }
@@ -27,22 +28,26 @@ extension Decodable {
 }
 
 extension IncomingCall {
-    func readMessage<Message: Decodable>() async throws -> Message {
+    /// Reads the other side's next message.
+    package func readMessage<Message: Decodable>() async throws -> Message {
         try await Message(parts: read)
     }
 
-    func writeMessage(_ message: some Encodable) async throws {
+    /// Sends a message of any length.
+    package func writeMessage(_ message: some Encodable) async throws {
         try await write(message.callBytes)
         try await finishReply()
     }
 }
 
 extension NodeCall {
-    func readMessage<Message: Decodable>() async throws -> Message {
+    /// Reads the other side's next message.
+    package func readMessage<Message: Decodable>() async throws -> Message {
         try await Message(parts: read)
     }
 
-    func writeMessage(_ message: some Encodable) async throws {
+    /// Sends a message of any length.
+    package func writeMessage(_ message: some Encodable) async throws {
         try await write(message.callBytes)
         finishBody()
     }

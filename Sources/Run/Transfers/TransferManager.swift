@@ -1,0 +1,46 @@
+import Base
+package import ClusterPort
+package import DockerWire
+package import SwarmCore
+
+/// What transfers need of the manager that runs on this node.
+package protocol TransferManager: AnyObject, Sendable {
+    /// For calls to other nodes.
+    var port: ManagerPort { get }
+    /// The newest state that it has applied.
+    var state: ClusterState { get }
+    var isLeading: Bool { get }
+    /// The state now and after each change, until the manager stops.
+    func states() -> any AsyncSequence<ClusterState, Never>
+    /// Applies commands as one entry; a nearly full disk takes only removals.
+    func propose(_ commands: [Command], isRemoval: Bool) async throws(DockerFault) -> [Outcome]
+}
+
+extension TransferManager {
+    /// Runs `term` with a new loop whenever this manager begins to lead, until it stops.
+    func whileLeading<Driven>(
+        input: (ClusterState) -> Driven.Input,
+        term: @escaping @Sendable (EngineLoop<Driven>) async -> Void
+    ) async where Driven: SendableMetatype {
+        var running: (loop: EngineLoop<Driven>, task: Task<Void, Never>)?
+        defer { running?.task.cancel() }
+        for await state in states() {
+            guard isLeading else {
+                running.take()?.task.cancel()
+                continue
+            }
+            let loop = running?.loop ?? EngineLoop()
+            running = running ?? (loop, Task { await term(loop) })
+            loop.post(input(state))
+            // The engines read all services and many tasks, so a larger swarm's states come less often.
+            try? await Task.sleep(for: .milliseconds(min(10 + state.taskCount / 20, 1_000)))
+        }
+    }
+
+    /// Opens a call that takes messages.
+    func call(_ node: NodeID, for purpose: LogQuery.Purpose) async throws -> NodeCall {
+        let call = port.call(node, for: purpose)
+        try await call.waitUntilAccepted()
+        return call
+    }
+}

@@ -1,0 +1,182 @@
+package import Agent
+import FoundationEssentials
+package import JSONWire
+import LinuxSystem
+import OpenSSL
+package import SwarmCore
+import Waiting
+
+/// A volume of this node's engine, whose files the daemon reads and writes itself.
+///
+/// The engine's API can neither rename a volume nor copy extended attributes.
+package struct LocalVolume: Sendable {
+    /// The copy is written beside the volume's files, so that a rename puts it in their place.
+    private static let stagingPrefix = "waggle-staging-"
+    /// ACLs travel as attributes, since `--acls` would store names. SELinux labels belong to the node.
+    private static let tar = [
+        "tar", "--file=-", "--numeric-owner", "--blocking-factor=512", "--xattrs",
+        "--xattrs-include=*", "--xattrs-exclude=security.selinux",
+    ]
+
+    package let name: String
+    package let labels: [String: String]
+    /// Whether its files are in the engine's own directory.
+    package let isPlain: Bool
+    private let isLocal: Bool
+    /// The directory with `_data`, as this process reaches it; empty for other drivers.
+    let folder: String
+
+    /// Reads the engine's description of a volume.
+    package init(_ json: JSONValue, of engine: EngineClient) {
+        name = json["Name"]?.stringValue ?? ""
+        labels = Dictionary(
+            (json["Labels"]?.objectValue ?? []).map { ($0.key, $0.value.stringValue ?? "") }
+        ) { $1 }
+        isLocal = LocalMounts.isLocal(
+            driver: json["Driver"]?.stringValue ?? "",
+            type: json["Options"]?["type"]?.stringValue ?? ""
+        )
+        let point = json["Mountpoint"]?.stringValue ?? ""
+        folder =
+            isLocal && point.hasSuffix("/_data")
+            ? engine.settings.root.ownPath(of: String(point.dropLast("/_data".count))) : ""
+        isPlain = folder != "" && json["Options"]?.objectValue?.isEmpty != false
+    }
+
+    /// The directory that containers see.
+    package var path: String { folder + "/_data" }
+
+    // MARK: Marks
+
+    /// The engine removes this file with the volume, so a new volume of the same name has none.
+    private var markPath: String { folder + "/waggle.json" }
+
+    /// Reads its mark, and whether it has files.
+    package func sighting() throws -> VolumeSighting {
+        var sighting = VolumeSighting(name)
+        (sighting.isLocal, sighting.canMark) = (
+            isLocal, folder != "" && FileManager.default.isWritableFile(atPath: folder)
+        )
+        guard sighting.canMark else { return sighting }
+        sighting.isEmpty = isPlain && FileTree(path).isEmpty
+        guard FileManager.default.fileExists(atPath: markPath) else { return sighting }
+        let text = try TextFile.read(path: markPath, bytesMax: 4_096)
+        sighting.mark = try? VolumeMark(callBytes: Array(text.utf8))
+        // A damaged mark matches nothing.
+        if !sighting.isValid { sighting.mark = nil }
+        return sighting
+    }
+
+    func write(_ mark: VolumeMark) throws {
+        // A move that has ended between its two renames has left no contents.
+        if !FileManager.default.fileExists(atPath: path) {
+            try FileManager.default.createDirectory(
+                atPath: path,
+                withIntermediateDirectories: false,
+                attributes: [.posixPermissions: 0o755]
+            )
+        }
+        try DurableFile.replace(markPath, with: mark.callBytes + [0x0a])
+    }
+
+    // MARK: Copies
+
+    func staging(of move: String) -> String { "\(folder)/\(Self.stagingPrefix)\(move)" }
+
+    /// Removes the copy of one move, or those of all.
+    func discardStaging(of move: String = "") async {
+        await onThread {
+            for name in (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
+            where name.hasPrefix(Self.stagingPrefix + move) {
+                // The next move tries again.
+                _ = try? Program.output(
+                    of: "rm",
+                    ["-rf", "--one-file-system", "\(folder)/\(name)"],
+                    seconds: 3_600
+                )
+            }
+        }
+    }
+
+    func pack() throws -> PipedProgram {
+        try PipedProgram(
+            Self.tar + ["--create", "--format=posix", "--sparse", "--directory=\(path)", "."],
+            takesInput: false
+        )
+    }
+
+    func unpack(for move: String) throws -> PipedProgram {
+        try FileManager.default.createDirectory(
+            atPath: staging(of: move),
+            withIntermediateDirectories: false,
+            attributes: [.posixPermissions: 0o700]
+        )
+        return try PipedProgram(
+            Self.tar + [
+                "--extract", "--same-owner", "--same-permissions", "--read-full-records",
+                "--warning=no-timestamp", "--directory=\(staging(of: move))",
+            ],
+            takesInput: true
+        )
+    }
+
+    /// Reads a directory again, without `tar`; equal trees have equal digests.
+    static func digest(of path: String) async throws -> [UInt8] {
+        let isCancelled = Watched(false)
+        let digest = try await withTaskCancellationHandler {
+            try await onThread { () throws -> [UInt8] in
+                var digest: [UInt8] = []
+                try FileTree(path).describe { part in
+                    let both = digest + SHA256.hash(part)
+                    digest = SHA256.hash(both.span)
+                    return !isCancelled.value
+                }
+                return digest
+            }
+        } onCancel: {
+            isCancelled.publish(true)
+        }
+        try Task.checkCancellation()
+        return digest
+    }
+}
+
+/// The engine's routes for volumes.
+extension EngineClient {
+    /// The volumes that match the filters of `docker volume ls`.
+    package func volumes(_ filters: JSONValue = [:]) async throws(EngineFault) -> [LocalVolume] {
+        let list = try await get("/volumes?filters=" + Self.escape("\(filters)"))
+        return (list["Volumes"]?.arrayValue ?? []).map { LocalVolume($0, of: self) }
+    }
+
+    func volume(_ name: String) async throws(EngineFault) -> LocalVolume? {
+        do {
+            // podman also takes the beginning of a name.
+            let volume = LocalVolume(try await get("/volumes/" + Self.escape(name)), of: self)
+            return volume.name == name ? volume : nil
+        } catch {
+            if error.status == 404 { return nil }
+            throw error
+        }
+    }
+
+    func createVolume(_ name: String, labels: [String: String]) async throws(EngineFault) {
+        _ = try await post(
+            "/volumes/create",
+            ["Name": .string(name), "Labels": .object(labels.map { JSONMember($0, .string($1)) })]
+        )
+    }
+
+    /// The running containers that mount a volume, each with the id of its task.
+    func users(ofVolume name: String) async throws(EngineFault) -> [(name: String, task: String)] {
+        let filters: JSONValue = ["volume": [.string(name)]]
+        return
+            (try await get("/containers/json?filters=" + Self.escape("\(filters)")).arrayValue ?? [])
+            .map {
+                (
+                    String($0["Names"]?.arrayValue?.first?.stringValue?.dropFirst() ?? ""),
+                    $0["Labels"]?[ContainerLabel.task]?.stringValue ?? ""
+                )
+            }
+    }
+}

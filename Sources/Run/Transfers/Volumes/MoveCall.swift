@@ -1,0 +1,140 @@
+import Agent
+import ClusterPort
+import FoundationEssentials
+import JSONWire
+import LinuxSystem
+import SwarmCore
+import Waiting
+
+/// Carries out the steps of a `MoveEnd`, for one call of a manager.
+struct MoveCall {
+    private static let partBytes = 1 << 20
+
+    let call: IncomingCall
+    let engine: EngineClient
+    let volumes: NodeVolumes
+    var end = MoveEnd()
+
+    private var id: String { String(end.order?.id ?? 0, radix: 16) }
+
+    /// Answers requests until the manager ends the call.
+    mutating func serve() async throws {
+        do {
+            while true { try await answer(try await call.readMessage()) }
+        } catch {
+            // In a task of its own, since this one is cancelled with the call.
+            await Task { [engine, id, names = end.names] in
+                for name in names { try? await engine.volume(name)?.discardStaging(of: id) }
+            }.value
+            guard let failure = error as? Program.Failure else { throw error }
+            throw CallFailure.refused(
+                failure.isMissing
+                    ? "install \(failure.program)"
+                    : "\(failure.program) has failed: \(failure.message.prefix { !$0.isNewline })"
+            )
+        }
+    }
+
+    private mutating func answer(_ request: MoveEnd.Request) async throws {
+        let measures = end.measures(for: request)
+        let locked = request == .install ? end.names : []
+        try volumes.lock(locked)
+        var reply: MoveEnd.Reply
+        do {
+            defer { volumes.unlock(locked) }
+            let plan = try end.plan(request, try await facts(measures: measures))
+            reply = plan.reply
+            for step in plan.steps { try await perform(step, &reply) }
+        }
+        try await call.writeMessage(reply)
+    }
+
+    private func facts(measures: Bool) async throws -> MoveEnd.Facts {
+        var facts = MoveEnd.Facts()
+        let root =
+            try await engine.get("/info")["DockerRootDir"]?.stringValue?.split(separator: "/").last
+            ?? ""
+        if root.split(separator: ".").compactMap({ UInt32($0) }).count == 2 {
+            facts.remapping = String(root)
+        }
+        facts.missingPaths = (end.order?.bindSources ?? []).filter {
+            !FileManager.default.fileExists(atPath: engine.settings.root.ownPath(of: $0))
+        }
+        for name in end.names {
+            guard let local = try await engine.volume(name) else { continue }
+            var volume = MoveEnd.Volume(try await onThread { try local.sighting() })
+            (volume.labels, volume.isPlain, volume.users) = (
+                local.labels, local.isPlain, try await engine.users(ofVolume: name)
+            )
+            if measures, local.isPlain {
+                let size = try await onThread { try FileTree(local.path).measure() }
+                (volume.bytes, volume.fingerprint) = (size.archiveBytes, size.fingerprint)
+            }
+            facts.volumes[name] = volume
+        }
+        return facts
+    }
+
+    private func volume(_ name: String) async throws -> LocalVolume {
+        guard let volume = try await engine.volume(name), volume.isPlain else {
+            throw CallFailure.refused("the volume \(name) was removed")
+        }
+        return volume
+    }
+
+    private mutating func perform(_ step: MoveEnd.Step, _ reply: inout MoveEnd.Reply) async throws {
+        switch step {
+        case .create(let name, let labels): try await engine.createVolume(name, labels: labels)
+        case .discard(let name): try await volume(name).discardStaging()
+        case .reserve(let name, let bytes):
+            let free = try DiskSpace(of: try await volume(name).folder).usable
+            if free < bytes {
+                throw CallFailure.refused(
+                    "the copy needs \(bytes >> 20) MiB, and \(free >> 20) MiB are free"
+                )
+            }
+        case .pack(let name): reply.digest = try await send(try await volume(name))
+        case .unpack(let name): try await receive(try await volume(name), &reply)
+        case .mark(let name, let mark):
+            let volume = try await volume(name)
+            try await onThread { try volume.write(mark) }
+        case .setAside(let name, let new):
+            try await engine.createVolume(new, labels: [:])
+            let (from, to) = (try await volume(name).path, try await volume(new).path)
+            try await onThread { try FileTree.move(from, to: to) }
+        case .install(let name):
+            let (volume, id) = (try await volume(name), id)
+            // The kernel replaces only empty directories, so no data is overwritten.
+            try await onThread { try FileTree.move(volume.staging(of: id), to: volume.path) }
+        }
+    }
+
+    private func send(_ volume: LocalVolume) async throws -> [UInt8] {
+        let tar = try volume.pack()
+        while case let part = await onThread({ tar.read(Self.partBytes) }), !part.isEmpty {
+            try await call.write(part)
+        }
+        try await onThread { try tar.finish() }
+        try await call.finishReply()
+        // Afterwards, so that it also shows a change during the copy.
+        return try await LocalVolume.digest(of: volume.path)
+    }
+
+    private mutating func receive(_ volume: LocalVolume, _ reply: inout MoveEnd.Reply) async throws
+    {
+        let (tar, staging) = (try volume.unpack(for: id), volume.staging(of: id))
+        defer { tar.stop() }
+        while let part = try await call.read() {
+            try end.receive(bytes: part.count)
+            try await onThread { try tar.write(part) }
+        }
+        try await onThread { try tar.finish() }
+        // It only warns of attributes that this file system does not take.
+        reply.notes = tar.messages().split(separator: "\n").prefix(1).map { String($0) }
+        async let digest = LocalVolume.digest(of: staging)
+        _ = try await onThread {
+            try Program.output(of: "sync", ["--file-system", staging], seconds: 3_600)
+        }
+        reply.digest = try await digest
+    }
+}
