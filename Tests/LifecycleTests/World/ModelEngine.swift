@@ -17,6 +17,7 @@ struct ModelEngine {
     private(set) var count: Int32 = 0
     /// Events that the daemon has not got yet.
     var events: [Work.Input] = []
+    var volumes = ModelVolumes()
     /// The first broken promise.
     private(set) var problem: String?
 

@@ -8,7 +8,7 @@ import SwarmCore
 struct ModelLog {
     static let identity = ClusterIdentity(high: 0, low: 0, epoch: 0)
 
-    struct Entry: Sendable {
+    struct Entry {
         let commands: [Command]
         let time: Timestamp
         let origin: SwarmManager.Origin
@@ -74,7 +74,7 @@ extension SwarmWorld {
         switch entry.origin {
         case .leader: manager.leader?.handle(.settled, at: now)
         case .dispatch(let number): tell(.proposed(number, isApplied: true), manager)
-        case .user, .request, .step, .chore: break
+        case .user, .request, .step, .chore, .transfer: break
         }
         work(manager)
     }

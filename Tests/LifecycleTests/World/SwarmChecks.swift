@@ -54,7 +54,7 @@ extension SwarmWorld {
                 let machine = machines.first { $0.node == task.node }
                 let runs = machine?.engine.running.contains(task.id) == true
                 return
-                    "\(task.observed.name) on \(machine?.name ?? "no machine") \(runs ? "with" : "without") a container"
+                    "\(task.observed.name) on \(machine?.name ?? "no machine") \(runs ? "with" : "without") a container \(task.problem)"
             }
             return "\(service.name) has \(count) of \(replicas) tasks: \(wanted)"
         }
@@ -153,8 +153,8 @@ extension SwarmWorld {
         var users: [IPAddress: [(task: TaskID, since: Moment)]] = [:]
         if plan.managers > 1 { lookAtManagers() }
         lookAtDepartures()
-        // The rest cannot hold while the operator has two swarms, or none.
-        if plan.hasOperators { return }
+        // The rest cannot hold while the operator has two swarms or none, or with slow databases.
+        if plan.hasOperators || plan.hasVolumes { return }
         lookAtKeys()
         for machine in machines {
             guard let steady = checks.steadySince, machine.awaySince == nil else { continue }
@@ -193,7 +193,8 @@ extension SwarmWorld {
     func checkTakeover(_ faults: Int) {
         // A new leader gives nodes that it has not heard yet twice the time.
         let time = 2 * SwarmChecks.takeoverMilliseconds
-        guard !plan.hasOperators, faults == checks.faults, let steady = checks.steadySince,
+        guard !plan.hasOperators, !plan.hasVolumes, faults == checks.faults,
+            let steady = checks.steadySince,
             steady.advanced(milliseconds: time) <= now
         else { return }
         figures["takeovers", default: 0] += 1

@@ -9,7 +9,7 @@ import SwarmCore
 /// A manager of a simulated swarm: its state, and the engines that run while it is up.
 final class SwarmManager {
     /// Where commands come from, and so where their result goes.
-    enum Origin: Sendable {
+    enum Origin {
         case leader
         case dispatch(UInt64)
         case user
@@ -18,6 +18,8 @@ final class SwarmManager {
         /// A step or a round of chores of `NodeLifecycle`.
         case step(NodeLifecycle.StepID)
         case chore(UInt64)
+        /// An engine of `SwarmTransfers`; the results are nil if they are not known.
+        case transfer((CommandResults?) -> Void)
     }
 
     /// The machine that it runs on; nil for the only manager of a swarm, which is none of the nodes.
@@ -27,7 +29,8 @@ final class SwarmManager {
     var leader: Leader?
     var dispatch: Dispatch?
     /// Changes with each start and end.
-    var boot = 0
+    var boot = 0 { didSet { transfers = SwarmTransfers() } }
+    var transfers = SwarmTransfers()
     /// The version that the engines know.
     var told = Version.zero
     /// The log of the only manager.
@@ -80,8 +83,16 @@ extension SwarmWorld {
         let entry = LogEntry.Content.command(CommandBatch(commands, at: time).wireBytes)
         switch origin {
         case .leader: member.propose(entry, for: .leader, at: now)
-        case .dispatch, .user, .request, .step, .chore: ask(commands, origin, manager)
+        case .dispatch, .user, .request, .step, .chore, .transfer: ask(commands, origin, manager)
         }
+    }
+
+    func propose(
+        _ commands: [Command],
+        by manager: SwarmManager,
+        then: @escaping (CommandResults?) -> Void
+    ) {
+        propose(commands, .transfer(then), by: manager)
     }
 
     /// Applies an entry to a manager's state.
@@ -136,6 +147,7 @@ extension SwarmWorld {
         let isLeading = manager.leader != nil
         let leader = manager.member?.raft.leader
         tell(.applied(state, changes, isLeading: isLeading, leader: leader), manager)
+        if plan.hasVolumes { reportToTransfers(manager) }
     }
 
     /// Does what a manager's engines ask for.

@@ -16,6 +16,8 @@ struct SwarmPlan: Hashable, Sendable {
     var hasOperators = false
     /// Whether one machine after the other has a full disk.
     var hasFullDisks = false
+    /// Whether an operator does every `VolumeOperation` at random; it needs several managers.
+    var hasVolumes = false
     var defect: SwarmDefect?
     var seed: UInt64 = 1
 
@@ -55,10 +57,16 @@ enum SwarmFault: String, Hashable, Sendable, CaseIterable {
     case role
 }
 
-/// A mistake of an earlier build, which the daemons of a run make again.
+/// A mistake that the daemons of a run make, so that its checks can be tested.
 enum SwarmDefect {
     /// A recovered manager gives new ones the identity of the log before its recovery.
     case staleIdentity
     /// `docker swarm leave` succeeds during a join, which goes on.
     case joinAfterLeave
+    /// A node starts a task whatever its volumes' marks say.
+    case uncheckedStart
+    /// A move does not compare the checksums.
+    case uncheckedCopy
+    /// A move does not ask whether its source has changed after the copy.
+    case unconfirmedSource
 }

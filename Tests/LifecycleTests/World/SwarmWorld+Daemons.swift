@@ -210,7 +210,7 @@ extension SwarmWorld {
     private func duration(of step: Work.Step) -> UInt64 {
         switch step {
         case .pull: generator.within(50...1_000)
-        case .stop: generator.within(10...100)
+        case .stop: generator.within(10...(plan.hasVolumes ? 3_000 : 100))
         default: generator.within(1...20)
         }
     }
@@ -220,7 +220,8 @@ extension SwarmWorld {
         let isCurrent = machine.boot == step.boot && machine.daemon?.generation == step.generation
         // The engine may carry out what a stopped agent had asked for.
         guard machine.hasPower, isCurrent || generator.isLucky(percent: 50) else { return }
-        let end = machine.engine.perform(step.step, step.id.task, step.task)
+        let end =
+            checkVolumes(before: step) ?? machine.engine.perform(step.step, step.id.task, step.task)
         if let problem = machine.engine.problem { fail("\(machine.name): \(problem)") }
         if isCurrent { feed(.node(.work(.ended(step.id, end))), to: step.machine) }
         if case .start = step.step, let task = step.task { didStart(task, on: step.machine) }

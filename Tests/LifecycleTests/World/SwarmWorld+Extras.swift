@@ -20,6 +20,7 @@ struct SwarmExtras {
     /// When the job's command has last exited.
     var lastRun = Moment.zero
     var quietSince = Moment.zero
+    var data = SwarmData()
 
     /// Gives a spec the labels that fit its name and its ports.
     func label(_ spec: inout ServiceSpec) {
@@ -39,7 +40,7 @@ extension SwarmWorld {
         extras.hasSchedule = generator.isLucky(percent: 50)
         extras.hasOrder = generator.isLucky(percent: 50)
         extras.hasLimits = generator.isLucky(percent: 50)
-        extras.hasMixedVersions = generator.isLucky(percent: 40)
+        extras.hasMixedVersions = generator.isLucky(percent: 40) && !plan.hasVolumes
         if extras.hasMixedVersions { mixVersions() }
     }
 
@@ -57,6 +58,7 @@ extension SwarmWorld {
     /// Checks a container that has started, and lets that of the job exit later.
     func didStart(_ task: SwarmTask, on place: Int) {
         let service = task.template.value.serviceAnnotations
+        checkData(of: task, on: place)
         extras.started.insert(service.name)
         if let other = service.labels[ServiceLabel.after] {
             figures["ordered", default: 0] += 1

@@ -62,7 +62,9 @@ extension SwarmWorld {
     }
 
     private func updateService() {
-        guard let service = generator.pick(state.allServices.filter { !$0.hasSchedule }) else {
+        guard
+            let service = generator.pick(state.allServices.filter { $0.name.hasPrefix("service-") })
+        else {
             return
         }
         var spec = service.spec

@@ -77,6 +77,7 @@ extension SwarmWorld {
             guard let place = request.manager.place else { return }
             let isDone = results?.refusals.isEmpty == true
             end(id, isDone ? .success(.done) : .failure(NodeFault(.failed, "not applied")), place)
+        case .transfer(let then): later(1) { _ in then(results) }
         case .user, .leader: break
         }
     }

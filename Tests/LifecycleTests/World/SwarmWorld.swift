@@ -102,6 +102,7 @@ final class SwarmWorld {
         begin()
         schedule(.fault, at: now)
         if plan.hasOperators { operate() }
+        if plan.hasVolumes { operateVolumes() }
         if plan.hasFullDisks { fillDisks() }
         advance(milliseconds: plan.seconds * 1_000)
         recover()
@@ -117,6 +118,7 @@ final class SwarmWorld {
         schedule(.look, at: now)
         advance(milliseconds: 3_000)
         createServices()
+        if plan.hasVolumes { createVolumeServices() }
         advance(milliseconds: 10_000)
         if let problem = missing ?? unpublished { fail("after the start \(problem)") }
         if plan.hasOperators { backUp(managers[0]) }
@@ -206,6 +208,7 @@ final class SwarmWorld {
         var next = Moment.distantFuture
         for manager in managers where manager.isUp {
             next = min(next, manager.leader?.nextWake?.moment ?? .distantFuture)
+            next = min(next, manager.transfers.nextWake)
             next = min(next, manager.dispatch?.nextWake?.moment ?? .distantFuture)
             next = min(next, manager.member?.raft.nextWake?.moment ?? .distantFuture)
         }
@@ -224,6 +227,7 @@ final class SwarmWorld {
             manager.dispatch?.wakeIfDue(at: now)
             manager.member?.raft.wakeIfDue(at: now)
             work(manager)
+            runTransfers(manager)
         }
         for place in machines.indices { wake(place) }
     }

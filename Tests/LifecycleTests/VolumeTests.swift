@@ -1,0 +1,70 @@
+import Seeds
+import SwarmCore
+import Testing
+
+@Suite("Simulated swarms with volumes")
+struct VolumeTests {
+    private func world(
+        _ seed: UInt64,
+        hasOperators: Bool = false,
+        defect: SwarmDefect? = nil
+    ) -> SwarmWorld {
+        var plan = SwarmPlan()
+        (plan.seed, plan.managers, plan.hasVolumes, plan.hasOperators, plan.defect) = (
+            seed, 3, true, hasOperators, defect
+        )
+        (plan.replicas, plan.seconds, plan.faultMilliseconds) = (1, 180, 12_000)
+        return SwarmWorld(plan)
+    }
+
+    @Test("each user finds all rows, or waits, or is listed; no volume gets a second writer")
+    func seeds() {
+        let figures = SwarmWorld.run(Seeds.of(1...30, atLeast: 12).map { world($0) })
+        let expected = [
+            "moves", "failed moves", "crashes between renames", "second writers", "fresh starts",
+            "tasks away", "refused starts", "starts of postgres", "starts of dump",
+        ]
+        for name in expected { #expect(figures[name] ?? 0 > 0, "\(name)") }
+    }
+
+    @Test("the same holds through restores, recoveries and rejoins")
+    func disasters() {
+        let figures = SwarmWorld.run(
+            Seeds.of(1...20, atLeast: 6).map { world($0, hasOperators: true) }
+        )
+        for name in ["moves", "restore done", "leave done"] {
+            #expect(figures[name] ?? 0 > 0, "\(name)")
+        }
+    }
+
+    @Test(
+        "seeds find a planted mistake",
+        arguments: [SwarmDefect.uncheckedStart, .uncheckedCopy, .unconfirmedSource]
+    )
+    func planted(defect: SwarmDefect) {
+        let found = (1...60).lazy.map { world($0, defect: defect) }.contains { world in
+            world.run()
+            return world.violation?.contains("without rows") == true
+        }
+        #expect(found)
+    }
+
+    @Test("after a restore, the marks lead the database to the copy that a later move has made")
+    func restore() throws {
+        let world = world(1, hasOperators: true)
+        world.begin()
+        world.checks.isQuiet = true
+        let target = try #require(world.machines.lastIndex { $0.users(of: "data").isEmpty })
+        world.move(ServiceSlot(service: "db", slot: 1), to: target)
+        world.advance(milliseconds: 30_000)
+        #expect(world.figures["moves"] == 1)
+        world.perform(SwarmOperation.restore, on: 0)
+        world.advance(milliseconds: 5_000)
+        world.recover()
+        world.expectSound()
+        #expect(world.figures["restore done"] == 1)
+        #expect(
+            world.machines[target].users(of: "data").contains { $0.serviceSlot.service == "db" }
+        )
+    }
+}
