@@ -1,3 +1,4 @@
+@testable import Transfers
 import Foundation
 import Node
 import OpenSSL
@@ -9,7 +10,8 @@ import Testing
 @Suite("Calls between nodes, as earlier versions make them")
 struct CallFormatTests {
     private let types: [Substring: any Codable.Type] = [
-        "volume-order": VolumeCall.Order.self, "volume-offer": VolumeCall.Offer.self,
+        "move-request": MoveEnd.Request.self, "move-reply": MoveEnd.Reply.self,
+        "volume-survey": VolumeSurveyor.Survey.self, "volume-sighting": VolumeSighting.self,
         "image-order": ImageCall.Order.self, "image-stock": ImageCall.Stock.self,
         "task-head": TaskCall.Head.self, "question": LocalResolvers.Question.self,
         "explained": LocalResolvers.Explained.self, "doctor-ready": NodeExaminer.Ready.self,
@@ -36,13 +38,12 @@ struct CallFormatTests {
         }
     }
 
-    @Test("the purposes of calls and the signal of a move keep their numbers")
+    @Test("the purposes of calls keep their numbers")
     func numbers() {
         let all: [LogQuery.Purpose] = [
-            .log, .examination, .container, .volumes, .images, .questions,
+            .log, .examination, .container, .volumes, .images, .questions, .volumeSurvey, .move,
         ]
-        #expect(all.map(\.rawValue) == [0, 1, 2, 3, 4, 5])
-        #expect(VolumeCall.go == [1])
+        #expect(all.map(\.rawValue) == [0, 1, 2, 3, 4, 5, 6, 7])
     }
 
     @Test("a volume has the checksum that the other end of a move computes")
@@ -56,9 +57,14 @@ struct CallFormatTests {
         for name in ["", "/a"] {
             try files.setAttributes([.posixPermissions: 0o700], ofItemAtPath: path + name)
         }
-        let owner = "\(geteuid()) \(getegid()) 0"
+        let time = timespec(tv_sec: 5, tv_nsec: 6)
+        for name in ["", "/a", "/b"] {
+            unsafe utimensat(AT_FDCWD, path + name, [time, time], AT_SYMLINK_NOFOLLOW)
+        }
+        let owner = "\(geteuid()) \(getegid()) 0 5 6"
         let parts = [
-            "\u{0}16832 \(owner)", "/b\u{0}41471 \(owner)", "a", "/a\u{0}33216 \(owner)", "row",
+            "\u{0}16832 \(owner) 0", "/b\u{0}41471 \(owner) 0", "a", "/a\u{0}33216 \(owner) 3", "0",
+            "row",
         ]
         func hash(_ bytes: [UInt8]) -> [UInt8] { SHA256.hash(bytes.span) }
         let expected = parts.reduce([UInt8]()) { hash($0 + hash(Array($1.utf8))) }

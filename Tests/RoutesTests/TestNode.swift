@@ -39,7 +39,7 @@ final class TestNode {
             logger: Logger(label: name) { _ in SwiftLogNoOpLogHandler() }
         )
         host = TestHost(environment)
-        engine.with { $0.images = ["box:1"] }
+        engine.with { [folder] in ($0.images, $0.volumeFolder) = (["box:1"], folder + "/volumes") }
         try await engine.start()
         try await start()
     }
@@ -173,6 +173,29 @@ final class TestNode {
         }
         return tasks
     }
+
+    /// Changes the spec of a service, as `docker service update` does.
+    @discardableResult
+    func update(_ name: String, _ change: (inout JSONValue) -> Void) async throws -> JSONValue {
+        var answer = JSONValue.null
+        // The leader changes a service's version during an update.
+        try await eventually {
+            let service = try await json("GET", "/services/\(name)")
+            var spec = service["Spec"] ?? .null
+            change(&spec)
+            let reply = try await send(
+                "POST",
+                "/services/\(name)/update?registryAuthFrom=spec&version=\(service["Version"]?["Index"] ?? 0)",
+                spec.bytes
+            )
+            answer = try JSONValue(parsing: reply.body)
+            return !reply.text.contains("out of sequence")
+        }
+        return answer
+    }
+
+    /// The number of containers that run here.
+    var runningCount: Int { engine.with { $0.containers.values.count(where: \.isRunning) } }
 
     /// Starts an exec; `greeting` ends with the name of the container that it has entered.
     func exec(in name: String) async throws -> (id: String, call: HTTPCall, greeting: String) {

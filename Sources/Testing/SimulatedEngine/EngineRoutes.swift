@@ -111,6 +111,7 @@ extension EngineState {
         case ("GET", "plugins", 1): return .json(200, .array(plugins))
         case ("GET", "events", 1): return .events(labels: request.filter("label"))
         case (_, "exec", 3): return exec(request)
+        case (_, "volumes", _): return volume(request)
         case (_, "images", _): return image(request)
         case ("GET", "containers", 2) where request.path[1] == "json": return list(request)
         case ("POST", "containers", 2) where request.path[1] == "create": return create(request)
@@ -122,8 +123,11 @@ extension EngineState {
     private func list(_ request: EngineRequest) -> EngineAnswer {
         let labels = request.filter("label")
         let isAll = request.query["all"] == "1"
-        let found = containers.values.filter { (isAll || $0.isRunning) && $0.has(labels) }
-            .sorted { $0.id > $1.id }
+        let found = containers.values.filter {
+            (isAll || $0.isRunning) && $0.has(labels)
+                && request.filter("volume").allSatisfy($0.volumes.contains)
+        }
+        .sorted { $0.id > $1.id }
         return .json(
             200,
             .array(

@@ -69,6 +69,8 @@ package struct EngineState {
     package var swarm = "inactive"
     /// The newest version of the API that it serves.
     package var apiVersion = "1.41"
+    /// Where it keeps volumes; it has none while this is empty.
+    package var volumeFolder = ""
     var sessions = EngineSessions()
     /// The version of a podman, whose refusals the engine then has.
     package var podman: String?
@@ -145,6 +147,7 @@ package struct EngineState {
         var container = Container(id: id, name: name.isEmpty ? "c\(count)" : name, body: body)
         if body["Healthcheck"] != nil { container.health = "starting" }
         containers[id] = container
+        container.volumes.forEach(createVolume)
         ids[container.name] = id
         tell(container, "create")
         return id

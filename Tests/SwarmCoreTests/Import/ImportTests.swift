@@ -68,7 +68,8 @@ struct ImportedSwarmTests {
         #expect(try cluster.nodes(db).last == NodeID("node-d"))
         // After the first start, only volumes give a home.
         #expect(
-            cluster.state.homes.all.map(\.isHeld) == (kind == .bind ? [] : [false, false, false])
+            cluster.state.volumes.allUses.map(\.isHeld)
+                == (kind == .bind ? [] : [false, false, false])
         )
     }
 

@@ -18,7 +18,7 @@ struct HomeTests {
         let homes = try cluster.nodes(db)
         #expect(Set(homes).count == 2)
         #expect(
-            cluster.state.homes.all.last?.place.volumes == [source == "data" ? "data" : "data-2"]
+            cluster.state.volumes.allUses.last?.name == (source == "data" ? "data" : "data-2")
         )
         // Without homes, the emptier nodes would win.
         _ = try cluster.makeService("load") {
@@ -102,7 +102,7 @@ struct HomeTests {
             return
         }
         #expect(nodes.count == 1 && nodes != [home])
-        #expect(cluster.state.homes.all[0].others.map(\.node) == [home])
+        #expect(cluster.listed.contains("its volume data is on \(home)"))
         let state = cluster.state
         guard case .changes(let changes, _) = cluster.cluster.store.changes(after: before) else {
             throw CancellationError()
@@ -131,9 +131,9 @@ struct HomeTests {
         let ids = try ["db", "backup"].map { try cluster.makeDatabase($0) }
         let before = try ids.flatMap { try cluster.nodes($0) }
         #expect(before.count == 2 && (before[0] == before[1]) == isUpgraded)
-        #expect(cluster.state.homes.count == (isUpgraded ? 2 : 0))
+        #expect(cluster.state.volumes.allUses.count == (isUpgraded ? 2 : 0))
         if !isUpgraded { try cluster.upgrade() }
-        #expect(cluster.state.homes.all.map(\.place.node) == before.reversed())
+        #expect(cluster.state.volumes.allUses.map(\.node) == before.reversed())
         for id in ids { try cluster.crash(id) }
         #expect(try ids.flatMap { try cluster.nodes($0) } == before)
     }
@@ -162,6 +162,6 @@ struct HomeTests {
         try cluster.addNode("d")
         try cluster.apply(.rebalance(db, isWanted: true))
         #expect(try (cluster.runners(db).map(\.id) == before) == (kind == "local"))
-        #expect(cluster.state.homes.count == (kind == "local" ? 9 : 0))
+        #expect(cluster.state.volumes.allUses.count == (kind == "local" ? 9 : 0))
     }
 }

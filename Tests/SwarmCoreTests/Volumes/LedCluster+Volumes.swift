@@ -11,20 +11,63 @@ extension LedCluster {
         return cluster
     }
 
+    /// The same with nodes that check marks; a test makes their reports.
+    static func withMarks() throws -> LedCluster {
+        var cluster = try withHomes()
+        for node in cluster.state.allNodes {
+            guard var description = node.description else { continue }
+            description.level = .marks
+            try cluster.apply(.describeNode(node.id, description))
+        }
+        return cluster
+    }
+
+    mutating func report(_ found: VolumeSighting?, from node: NodeID) throws {
+        var change = VolumeChange(.report, node: node)
+        change.reports = [
+            VolumeReport("data", asked: state.volumes["data", node]?.claim, found: found)
+        ]
+        try apply(.changeVolumes(change))
+    }
+
+    /// Lets a node write the mark that managers expect.
+    mutating func mark(on node: NodeID) throws {
+        var found = VolumeSighting("data")
+        found.mark = state.volumes["data", node]?.mark
+        try report(found, from: node)
+    }
+
+    mutating func change(
+        _ step: VolumeChange.Step,
+        of service: String = "db",
+        to node: NodeID = .none
+    ) throws {
+        try apply(
+            .changeVolumes(
+                VolumeChange(step, ServiceSlot(service: service, slot: 1), node: node, id: 1)
+            )
+        )
+    }
+
+    var listed: String { state.volumeProblems.map(\.text).joined(separator: "\n") }
+
     mutating func describe(_ node: NodeID, problem: String? = nil) throws {
         var description = NodeDescription()
         (description.resources, description.engine) = (Resources(), NodeDescription.Engine())
         (description.hostname, description.problem) = ("\(node)", problem)
+        if state.node(node)?.level == .marks { description.level = .marks }
         description.resources?.memoryBytes = 4 << 30
         try apply(.describeNode(node, description))
     }
 
-    mutating func upgrade() throws {
+    mutating func upgrade(to rules: RulesVersion = .newest) throws {
         let id = try #require(NodeID("manager"))
         var spec = NodeSpec()
         (spec.availability, spec.desiredRole) = (.drain, .manager)
-        try apply(.createNode(id, spec, Certificate(), .manager))
-        try apply(.setManager(id, ManagerStatus(raftID: RaftID(1), address: "m:2377")))
+        if state.node(id) == nil { try apply(.createNode(id, spec, Certificate(), .manager)) }
+        try apply(
+            .setManager(id, ManagerStatus(raftID: RaftID(1), address: "m:2377", rules: rules))
+        )
         try settle()
     }
 
@@ -48,7 +91,10 @@ extension LedCluster {
     }
 
     mutating func pass(seconds: Int = 15) throws {
-        try run(for: .seconds(seconds), step: .milliseconds(500))
+        for _ in 0..<seconds {
+            try run(for: .seconds(1), step: .milliseconds(500))
+            if let survey = state.awaitedSurvey { try apply(.changeVolumes(survey)) }
+        }
     }
 
     /// The tasks that run after a while, by their slots.

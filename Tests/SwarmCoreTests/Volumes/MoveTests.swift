@@ -1,10 +1,11 @@
+import Base
 import SwarmCore
 import Testing
 
 @Suite("Moves of homes")
 struct MoveTests {
-    private let key = Home.Key(service: "db", slot: 1)
-    private let steps: [HomeChange.Step] = [.begin, .renew, .install, .finish]
+    private let key = ServiceSlot(service: "db", slot: 1)
+    private let steps: [VolumeChange.Step] = [.begin, .renew, .install, .finish]
 
     @Test(
         "after any step, the task waits for the node with its whole data",
@@ -12,40 +13,38 @@ struct MoveTests {
         [false, true]
     )
     func interrupted(count: Int, isForgetful: Bool) throws {
-        var cluster = try LedCluster.withHomes()
+        var cluster = try LedCluster.withMarks()
         cluster.isForgetful = isForgetful
         let db = try cluster.makeDatabase()
         let source = try cluster.nodes(db)[0]
         let target = cluster.otherNode(than: source)
         for step in steps.prefix(count) {
-            try cluster.apply(.changeHome(HomeChange(step, key, to: target, move: 1)))
-            if step != .finish { #expect(try cluster.nodes(db, after: 10) == []) }
+            try cluster.change(step, to: target)
+            #expect(try cluster.nodes(db, after: 10) == [])
         }
         cluster.agents.away = [source, target]
         #expect(try cluster.nodes(db, after: 90) == [])
         cluster.agents.away = []
+        try cluster.mark(on: source)
         #expect(try cluster.nodes(db) == [count == 4 ? target : source])
         let state = cluster.state
         #expect(throws: Rejection.self) {
-            try state.home(for: HomeChange(.finish, key, to: target, move: 1))
+            try state.trying(VolumeChange(.finish, key, node: target, id: 1))
         }
     }
 
     @Test("no task starts on the outdated source, until an operator says so")
     func outdated() throws {
-        var cluster = try LedCluster.withHomes()
+        var cluster = try LedCluster.withMarks()
         let (db, backup) = (try cluster.makeDatabase(), try cluster.makeDatabase("backup"))
         let source = try cluster.nodes(db)[0]
         let (target, state) = (cluster.otherNode(than: source), cluster.state)
-        let refusal = #expect(throws: Rejection.self) {
-            try state.home(for: HomeChange(.begin, key, to: target))
-        }
-        #expect(refusal?.message.contains("uses the volume data") == true)
-        try cluster.update(backup) { $0.mode = .replicated(replicas: 0) }
         for step in steps {
             try cluster.pass(seconds: 2)
-            try cluster.apply(.changeHome(HomeChange(step, key, to: target)))
+            try cluster.change(step, to: target)
         }
+        try cluster.mark(on: source)
+        #expect(try cluster.nodes(db) + cluster.nodes(backup) == [target, target])
         try cluster.update(backup) { $0.mode = .replicated(replicas: 6) }
         let backups = try cluster.nodes(backup)
         #expect(backups.count == 6 && backups[0] == target && !backups.contains(source))
@@ -54,7 +53,67 @@ struct MoveTests {
         }
         #expect(try cluster.nodes(db) == [])
         #expect(cluster.problems(db).contains("on \(source) is outdated") == true)
-        try cluster.apply(.changeHome(HomeChange(.set, key, to: source)))
+        try cluster.change(.choose, to: source)
         #expect(try cluster.nodes(db) == [source])
+    }
+
+    @Test(
+        "only a user that cannot follow blocks a move, and it is named",
+        arguments: ["constraint", "global", "anywhere"]
+    )
+    func blocked(by kind: String) throws {
+        var cluster = try LedCluster.withMarks()
+        let source = try cluster.nodes(try cluster.makeDatabase())[0]
+        try cluster.makeDatabase("backup", label: kind == "anywhere" ? kind : nil) { spec in
+            spec.constrain("node.id==\(source)")
+            if kind == "global" { spec.mode = .global }
+        }
+        try cluster.pass()
+        let (state, target) = (cluster.state, cluster.otherNode(than: source))
+        let refusal = #expect(throws: Rejection.self) {
+            try state.trying(VolumeChange(.begin, key, node: target))
+        }
+        #expect(refusal?.message.contains("backup.") == true)
+    }
+
+    @Test(
+        "a copy that stalls, or is larger than its offer, is cancelled",
+        arguments: [false, true]
+    )
+    func bounds(stalls: Bool) throws {
+        var cluster = try LedCluster.withMarks()
+        let source = try cluster.nodes(try cluster.makeDatabase())[0]
+        let change = VolumeChange(.begin, key, node: cluster.otherNode(than: source), id: 1)
+        var mover = try Mover(change, replaces: false, in: cluster.state, at: .zero)
+        var (ends, facts, error) = ([NodeID: MoveEnd](), MoveEnd.Facts(), String?.none)
+        facts.volumes["data"] = MoveEnd.Volume(VolumeSighting("data"))
+        facts.volumes["data"]?.sighting.mark = cluster.state.volumes["data", source]?.mark
+        facts.volumes["data"]?.bytes = 100
+        while let output = mover.next() {
+            switch output {
+            case .ask(let node, let request):
+                _ = ends[node, default: MoveEnd()].measures(for: request)
+                let plan = try ends[node, default: MoveEnd()].plan(
+                    request,
+                    node == source ? facts : MoveEnd.Facts()
+                )
+                mover.handle(.replied([plan.reply]), at: .zero)
+            case .propose(let change):
+                try cluster.apply(.changeVolumes(change))
+                try cluster.pass(seconds: 5)
+                mover.handle(.proposed(change.step, .applied), at: .zero)
+                mover.handle(.state(cluster.state), at: .zero)
+            case .copy where stalls: mover.wake(at: Moment.zero.advanced(milliseconds: 601_000))
+            case .copy: mover.handle(.progressed(101), at: .zero)
+            case .done(let text): error = text
+            case .say, .hangUp: break
+            }
+        }
+        #expect(
+            error?.hasSuffix("\(stalls ? "for minutes" : "has offered"); db.1 stays on \(source)")
+                == true
+        )
+        try ends[change.node]?.receive(bytes: 100)
+        #expect(throws: CallFailure.self) { try ends[change.node]?.receive(bytes: 1) }
     }
 }
