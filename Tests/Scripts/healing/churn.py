@@ -5,7 +5,7 @@ usage: churn.py EXECUTABLE MINUTES [SEED]
 
 In each round 5 to 7 faults begin within 35 s. A fault that lasts has to be on its node's list of problems. Two minutes
 after the last one, everything in checks.py has to hold. At the end all machines leave, and nothing may be left.
-Long TCP connections on 80 networks and UDP senders go on all the time.
+Long TCP connections on 80 networks and UDP senders go on all the time, and a pinned volume is written and moved.
 Meanwhile the doctor runs again and again, and may name no cause that was not planted.
 The seed chooses the faults and the commands; their timing is the machine's. Root only.
 With HOLD=1 the machines stay after a failure.
@@ -117,6 +117,7 @@ def main(waggle: str, minutes: float, seed: int) -> None:
             times.append(heal(lab, user))
             print(f"round {len(times)} is right after {times[-1]:.0f} s", flush=True)
         change_roles(lab, user)
+        user.ledger.finish(lab.machines[0], dice)
         for _, stream in user.streams:
             stream.end.set()
         leave(lab)

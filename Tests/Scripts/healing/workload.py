@@ -5,6 +5,7 @@ import random
 import socket
 from typing import Any
 
+from ledger import Ledger
 from machines import SERVER, Failure, Lab, Machine
 from traffic import Talker, create_teller
 
@@ -55,6 +56,7 @@ class User:
         # The last machine changes its role, and leaves and joins.
         self.managers, self.extra = lab.machines[:-1], lab.machines[-1]
         self.count = 0
+        self.ledger = Ledger(self.managers[0])
         self.acknowledged: set[str] = set()
         self.removed: set[str] = set()
         # Long connections between the tasks of `wide`, each with its client's task.
@@ -88,7 +90,7 @@ class User:
         def docker(*words: object, on: Machine = manager, given: str = "") -> bool:
             return bool(on.docker(*words, check=False, timeout=15, given=given).returncode == 0)
 
-        match dice.randrange(14):
+        match dice.randrange(16):
             case 0 | 1 | 2:
                 self.deploy(manager, name)
             case 3:
@@ -111,8 +113,11 @@ class User:
                 docker("node", "update", "--availability", dice.choice(["drain", "active"]), machine.name)
             case 11 | 12:
                 docker("node", dice.choice(["promote", "demote"]), self.extra.name)
+            case 13 | 14:
+                self.ledger.move(manager, dice)
             case _:
                 self.leave_or_join(manager)
+        self.ledger.write(manager, f"row-{self.count}")
         config = f"write-{self.count}"
         if docker("config", "create", config, "-", given="1"):
             self.acknowledged.add(config)

@@ -30,6 +30,12 @@ check "node2 is active" docker node update --availability active node2
     chown -hR 999:998 .
     chmod 4711 large
     /usr/bin/python3 -c 'import os; os.setxattr("large", "user.note", b"kept")'
+    # An ACL for the user 4001, in the kernel's format; the file in `closed` must not inherit it.
+    /usr/bin/python3 -c 'import os, struct
+rules = [(1, 7, -1), (2, 6, 4001), (4, 5, -1), (16, 7, -1), (32, 0, -1)]
+acl = struct.pack("I", 2) + b"".join(struct.pack("HHi", *rule) for rule in rules)
+for name, kind in ("holes", "access"), ("closed", "access"), ("closed", "default"), ("pipe", "access"):
+    os.setxattr(name, "system.posix_acl_" + kind, acl)'
 )
 first=$(contents 1)
 eventually "the home is listed" prints '^db.1 +data +node1 +in use' volume ls
@@ -70,5 +76,37 @@ check "the earlier data is set aside" test "$(contents 1 "$(docker volume ls -qf
 
 check "the task writes" inside 'echo newer > note'
 check "node2 is active" docker node update --availability active node2
-check "--no-copy changes the home" volume move --no-copy db.1 node2
+check "--no-copy changes the home" prints 'warning: .* is outdated' volume move --no-copy db.1 node2
 check "the task has that node's data" prints '^new$' inside 'cat note'
+
+create() { docker service create -d --no-resolve-image --stop-signal KILL --name "$@"; }
+check "the failover of an unpinned task is predicted" refuses 'without its data in data on node2' \
+    waggle_on 1 plan node update --availability drain node2
+check "a changed mount is predicted" refuses 'without its data in data' \
+    waggle_on 1 plan service update --no-resolve-image --mount-add source=new,target=/data db
+check "node2 is drained" docker node update --availability drain node2
+eventually "the failover is a problem" refuses 'db.1 has started on node1' waggle_on 1 doctor
+check "node2 is active" docker node update --availability active node2
+check "the task returns" volume move --no-copy db.1 node2
+check "the problem has ended" not refuses 'waggle volume' waggle_on 1 doctor
+
+check "volumes are pinned by default" prints pinned volume default pinned
+check "a backup job is created" create dump --mode replicated-job -l waggle.schedule=@yearly \
+    --mount source=data,target=/data,ro --mount source=dumps,target=/dumps box:1 sh -c 'cat /data/note >> /dumps/all'
+check "it runs" waggle_on 1 jobs run dump
+eventually "it has read the data" prints '^new$' cat "$work/2/engine/data/volumes/dumps/_data/all"
+check "the plan names both writers" refuses 'again.1 would wait: .*db writes' \
+    waggle_on 1 plan service create --no-resolve-image --name again --mount source=data,target=/data box:1 sleep 9999
+check "the task moves" volume move --replace db.1 node1
+check "the job's volume has gone along" prints '^new$' cat "$work/1/engine/data/volumes/dumps/_data/all"
+
+check "the services stop" docker service scale -d db=0
+check "the job is removed" docker service rm dump
+for n in 1 2; do eventually "node$n has no container" not prints . on "$n" ps -aq; done
+check "a prune keeps the data" prints 'kept data,' docker volume prune -f
+check "but not the source of a move" prints '^data$' on 2 volume prune -f
+check "the volume is removed on purpose" docker volume rm data
+check "the service starts" docker service scale -d db=1
+eventually "its task waits" prints 'waggle volume accept db.1' docker service ps --no-trunc db
+check "the operator accepts that" volume accept db.1
+eventually "it starts afresh" runs_only_on 1
