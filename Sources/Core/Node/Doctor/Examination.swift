@@ -5,7 +5,7 @@ package struct Finding: Hashable, Sendable, Codable {
     /// What was checked; the names are stable.
     package enum Check: String, Hashable, Sendable, Codable {
         case engine, kernel, tools, firewall, forwarding, subnets, upstreams, disk, tables, swarm
-        case quorum, node, version, clock, certificate, addresses, volumes
+        case quorum, node, version, clock, certificate, addresses, volumes, images
         case managerPort, gossip, vxlan, wireguard, mtu, checksums, mesh
     }
 

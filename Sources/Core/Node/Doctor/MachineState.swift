@@ -21,6 +21,17 @@ package struct MachineState: Hashable, Sendable, Codable {
             self.limit = limit
         }
 
+        /// Another node's numbers get the same check.
+        package init(from decoder: any Decoder) throws {
+            let fields = try decoder.container(keyedBy: CodingKeys.self)
+            self.init(
+                try fields.decode(String.self, forKey: .name),
+                used: try fields.decode(UInt64.self, forKey: .used),
+                limit: try fields.decode(UInt64.self, forKey: .limit)
+            )
+            freeInodes = try fields.decodeIfPresent(UInt64.self, forKey: .freeInodes)
+        }
+
         var percent: Int { limit == 0 ? 0 : Int(Double(used) / Double(limit) * 100) }
     }
 
