@@ -16,6 +16,8 @@ package enum ServiceLabel {
     package static let image = "waggle.image"
     /// The `ImageBuild`, which the API adds to the container's labels.
     package static let build = "waggle.service.build"
+    /// Its builds for other architectures, with commas between them; hidden.
+    package static let variants = "waggle.service.variants"
     /// The rule of the time zone, which the API adds and hides: all managers have to use the same.
     package static let zoneRule = "waggle.schedule.rule"
     /// Its `ZoneChanges`, hidden too; older managers could not read them as part of the rule.

@@ -42,16 +42,42 @@ package struct ImageBuild: Hashable, Comparable, Sendable, CustomStringConvertib
     /// As `docker image ls` shortens an id.
     package var shortDigest: String { String(digest.prefix(12)) }
 
-    /// Whether a machine can run this build itself.
-    package func runs(on platform: Platform) -> Bool {
-        platform.usual.architecture == architecture
-    }
-
     /// Orders builds by their digests.
     package static func < (left: Self, right: Self) -> Bool { left.description < right.description }
 }
 
+/// In calls between nodes, a build is the text of its label.
+extension ImageBuild: Codable {
+    /// Throws: `CallFailure` for any other text.
+    package init(from decoder: any Decoder) throws {
+        guard let build = ImageBuild(try String(from: decoder)) else {
+            throw CallFailure.refused("invalid build")
+        }
+        self = build
+    }
+
+    /// Writes the label's value.
+    package func encode(to encoder: any Encoder) throws { try description.encode(to: encoder) }
+}
+
 extension ContainerSpec {
+    /// `build`, and the builds of the same image for other architectures.
+    package var builds: [ImageBuild] {
+        get {
+            guard let build else { return [] }
+            return [build]
+                + (labels[ServiceLabel.variants] ?? "").split(separator: ",").compactMap {
+                    ImageBuild(String($0))
+                }
+        }
+        set {
+            build = newValue.first
+            labels[ServiceLabel.variants] =
+                newValue.count < 2
+                ? nil : newValue.dropFirst().map(\.description).joined(separator: ",")
+        }
+    }
+
     /// Nil for an image that nodes pull.
     package var build: ImageBuild? {
         get { labels[ServiceLabel.build].flatMap { ImageBuild($0) } }
@@ -60,6 +86,24 @@ extension ContainerSpec {
 }
 
 extension NodeDescription {
+    /// The architectures whose programs the node runs, its own first.
+    package var architectures: [String] {
+        get {
+            [(platform ?? Platform()).usual.architecture]
+                + (self[.architectures] ?? "").split(separator: " ").map { String($0) }
+        }
+        set {
+            self[.architectures] =
+                newValue.count < 2 ? nil : newValue.dropFirst().joined(separator: " ")
+        }
+    }
+
+    /// Changes when the node loses a build, so that the leader asks it at once.
+    package var lostImages: Int {
+        get { self[.lostImages].flatMap { Int($0) } ?? 0 }
+        set { self[.lostImages] = newValue == 0 ? nil : "\(newValue)" }
+    }
+
     /// The names of builds for other architectures under which the node has an image of its own.
     package var ownImages: [String] {
         get { self[.images]?.split(separator: " ").map { String($0) } ?? [] }
@@ -70,11 +114,29 @@ extension NodeDescription {
     }
 }
 
+extension [ImageBuild] {
+    /// The build for the first of these architectures that has one.
+    package func best(for architectures: [String]) -> ImageBuild? {
+        architectures.lazy.compactMap { name in first { $0.architecture == name } }.first
+    }
+}
+
 extension Node {
-    /// Whether the node can get the build, or has an image in its place.
-    func admits(_ build: ImageBuild, named name: String) -> Bool {
-        guard level >= .images, let description else { return false }
-        return build.runs(on: description.platform ?? Platform())
-            || description.ownImages.contains(name)
+    /// The one that it would run of an image's builds; an older node knows only the first.
+    func build(among builds: [ImageBuild]) -> ImageBuild? {
+        (level < .marks ? Array(builds.prefix(1)) : builds).best(
+            for: description?.architectures ?? []
+        )
+    }
+
+    /// Whether the node can get one of the builds, or has an image in their place.
+    func admits(_ builds: [ImageBuild], named name: String) -> Bool {
+        level >= .images
+            && (build(among: builds) != nil || description?.ownImages.contains(name) == true)
+    }
+
+    /// Whether it may get the code of a service.
+    package func mayHoldCode(of spec: ServiceSpec) -> Bool {
+        role == .manager || self.spec.availability == .active && PlacementCheck(spec).fits(self)
     }
 }

@@ -23,6 +23,8 @@ package enum Command: Hashable, Sendable {
     /// Only under rules 2 and 3.
     indirect case changeHome(HomeChange)
     indirect case changeVolumes(VolumeChange)
+    /// The manager has the build with this digest, which it has just given to a service.
+    case offerBuild(String, created: Timestamp)
     /// The nodes of Docker's swarm, from which this one is imported.
     case expectNodes([FormerNode])
     /// What a service had in Docker's swarm; follows its creation in the same entry.
@@ -69,6 +71,8 @@ package enum Command: Hashable, Sendable {
     case setJobStatus(ServiceID, JobStatus)
     indirect case explain(ObjectReference, Reason?)
     case raiseRules(RulesVersion)
+    /// The digests of the builds in use that no reachable node has.
+    case setLostBuilds([String])
 
     // Commands of the allocator.
     case allocateNetwork(NetworkID, [Subnet])
@@ -98,7 +102,7 @@ package struct RulesVersion: Hashable, Comparable, Sendable {
     package static let homes = RulesVersion(2)
     /// Nodes and services that continue those of Docker's swarm.
     package static let imports = RulesVersion(3)
-    /// Records of volumes instead of homes.
+    /// Records of volumes instead of homes, and of local builds.
     package static let volumes = RulesVersion(4)
     /// The newest version that this build knows.
     package static let newest = RulesVersion(4)

@@ -110,7 +110,7 @@ struct NodeFilter: Sendable {
     /// Whether the node matches one of the platforms; an empty part matches everything.
     private func fitsPlatform(_ node: Node) -> Bool {
         if let image = needs.image, node.level >= .images,
-            !node.admits(image.build, named: image.name)
+            !node.admits(image.builds, named: image.name)
         {
             return false
         }

@@ -10,7 +10,7 @@ struct PlacementNeeds: Hashable, Sendable {
 
     /// A local build, and its name.
     struct Image: Hashable, Sendable {
-        let build: ImageBuild
+        let builds: [ImageBuild]
         let name: String
     }
 
@@ -54,7 +54,9 @@ struct PlacementNeeds: Hashable, Sendable {
         level = template.value.labelLevel
         devices = template.value.spec.container?.devices.map(\.source) ?? []
         if level >= .images, let container = template.value.spec.container {
-            image = container.build.map { Image(build: $0, name: container.image) }
+            image =
+                container.build == nil
+                ? nil : Image(builds: container.builds, name: container.image)
         }
         if template.value.networks.isEmpty, template.value.endpoint.ports.isEmpty { return }
         let networks = state.wantedNetworks(of: template).compactMap { state.networks[$0]?.value }

@@ -48,6 +48,8 @@ extension CommandRecord {
         case .raiseRules: return UInt32(exactly: number).map { .raiseRules(RulesVersion($0)) }
         case .changeHome: return home.last.map { .changeHome($0) }
         case .changeVolumes: return volumes.last.map { .changeVolumes($0) }
+        case .offerBuild: return .offerBuild(text, created: until)
+        case .setLostBuilds: return .setLostBuilds(text.split(separator: " ").map { String($0) })
         case .expectNodes: return .expectNodes(formerNodes)
         case .setKeys: return setKeys
         case .setConsensus: return consensus.last.map { .setConsensus($0) }

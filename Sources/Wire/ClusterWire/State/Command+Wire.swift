@@ -122,6 +122,12 @@ extension Command {
         case .changeVolumes(let change):
             record.kind = CommandRecord.Kind.changeVolumes.rawValue
             record.volumes = [change]
+        case .offerBuild(let digest, let created):
+            record.kind = CommandRecord.Kind.offerBuild.rawValue
+            (record.text, record.until) = (digest, created)
+        case .setLostBuilds(let digests):
+            record.kind = CommandRecord.Kind.setLostBuilds.rawValue
+            record.text = digests.joined(separator: " ")
         case .expectNodes(let nodes):
             record.kind = CommandRecord.Kind.expectNodes.rawValue
             record.formerNodes = nodes

@@ -53,6 +53,8 @@ package struct CommandRecord: WireMessage {
         case expectNodes
         case resumeService
         case changeVolumes
+        case offerBuild
+        case setLostBuilds
     }
 
     var kind: UInt64 = 0

@@ -83,6 +83,7 @@ package struct StateReader: Sendable {
             state.restore(try VolumeUse(stateBytes: bytes, in: range))
         case StateSnapshot.Field.volumesCommon:
             state.restore(try VolumeTable.Common(stateBytes: bytes, in: range))
+        case StateSnapshot.Field.builds: state.restore(try BuildTable(stateBytes: bytes, in: range))
         case StateSnapshot.Field.end:
             let end = try SnapshotEnd(stateBytes: bytes, in: range)
             guard end.tasks == tasks.count else { throw .truncated(offset: range.lowerBound) }

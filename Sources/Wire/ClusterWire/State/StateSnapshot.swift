@@ -7,7 +7,7 @@ package import SwarmCore
 /// state, so the cluster continues meanwhile. Replicas with the same state write the same bytes.
 ///
 ///     header · cluster · networks · secrets · configs · services · nodes
-///     · (template, tasks)... · memory · requests · homes or volumes · end
+///     · (template, tasks)... · memory · requests · homes or volumes · builds · end
 package enum StateSnapshot {
     /// Minimum size of a piece other than the last.
     package static let pieceBytes = 256 << 10
@@ -32,6 +32,7 @@ package enum StateSnapshot {
         static let volume = 14
         static let volumeUse = 15
         static let volumesCommon = 16
+        static let builds = 17
     }
 
     /// Encodes the state piece by piece.
@@ -79,6 +80,8 @@ package enum StateSnapshot {
                     var homes = state.homes.all
                     writer.messages(Field.home, &homes)
                     writeVolumes(&writer)
+                    var builds = state.builds == .empty ? nil : state.builds
+                    writer.message(Field.builds, &builds)
                 default:
                     var end = SnapshotEnd(tasks: tasks)
                     writer.message(Field.end, &end)

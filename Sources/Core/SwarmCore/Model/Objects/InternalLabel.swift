@@ -14,6 +14,8 @@ package enum InternalLabel: String, CaseIterable, Sendable {
     case zone = "waggle.zone"
     case zoneAddress = "waggle.zone.address"
     case images = "waggle.images"
+    case architectures = "waggle.architectures"
+    case lostImages = "waggle.images.lost"
     case devices = "waggle.devices"
 
     /// The state of one local build; its short digest follows.

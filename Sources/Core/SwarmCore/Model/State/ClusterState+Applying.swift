@@ -136,6 +136,8 @@ extension ClusterState {
         case .rebalance(let id, let isWanted): try rebalance(id, isWanted, stamp)
         case .changeHome(let step): try change(step, stamp)
         case .changeVolumes(let step): try change(step, stamp)
+        case .offerBuild(let digest, let created): offer(digest, created: created)
+        case .setLostBuilds(let digests): builds.lost = digests
         case .expectNodes(let formers): try expect(formers, stamp)
         case .resumeService(let id, let tasks, let ports): try resume(id, tasks, ports, stamp)
         case .setUpdateStatus(let id, let status): try setUpdateStatus(id, status, stamp)
@@ -194,6 +196,13 @@ extension ClusterState {
         rulesVersion = version
         if beginsHomes { for service in allServices { findHomes(of: service, stamp) } }
         guard beginsVolumes else { return }
+        for service in allServices.sorted(by: {
+            ($0.meta.updatedAt, $0.id) < ($1.meta.updatedAt, $1.id)
+        }) where service.spec.task.container?.build != nil {
+            for case let spec? in [service.previousSpec, service.spec] {
+                noteImage(of: spec, after: nil)
+            }
+        }
         convertHomes(stamp)
         // Readers and global services had no homes.
         for service in allServices { findUses(of: service, stamp) }

@@ -68,7 +68,10 @@ extension ClusterState {
     ) throws(Rejection) {
         guard var new = cluster?.value else { throw .stale("there is no cluster yet") }
         guard new.consensus != identity else { throw .stale("the managers' log is that one") }
-        if rulesVersion >= .volumes, new.consensus != nil { volumes.common.isRestored = true }
+        if rulesVersion >= .volumes, new.consensus != nil {
+            volumes.common.isRestored = true
+            keepAllBuilds()
+        }
         new.consensus = identity
         new.meta.touch(stamp)
         write(new, stamp)

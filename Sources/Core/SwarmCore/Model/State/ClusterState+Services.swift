@@ -20,6 +20,7 @@ extension ClusterState {
             service.jobStatus?.lastExecution = stamp.time
         }
         write(service, over: nil, stamp)
+        noteImage(of: spec, after: nil)
         findUses(of: service, stamp)
     }
 
@@ -37,6 +38,7 @@ extension ClusterState {
         }
         try check(spec, of: old.value)
         writeSpec(replaced(old.value, spec, stamp), over: old, stamp)
+        noteImage(of: spec, after: old.value.spec)
     }
 
     mutating func rollBack(_ id: ServiceID, _ version: Version, _ stamp: Stamp) throws(Rejection) {
@@ -60,6 +62,7 @@ extension ClusterState {
         // A job restarts at once, so there is no rollback to track.
         new.updateStatus = spec.mode?.isJob ?? false ? nil : status
         writeSpec(new, over: old, stamp)
+        noteImage(of: new.spec, after: old.value.spec, isRollback: true)
     }
 
     /// Starts an automatic rollback.
@@ -99,6 +102,7 @@ extension ClusterState {
         }
         new.updateStatus = status
         writeSpec(new, over: old, stamp)
+        noteImage(of: new.spec, after: old.value.spec, isRollback: true)
     }
 
     /// The previous spec, with the newer credentials for its registry; its own may have expired.

@@ -19,6 +19,7 @@ package struct ClusterState: Equatable, Sendable {
     package internal(set) var ipamState = IPAMState()
     package internal(set) var requests = RecentRequests()
     package internal(set) var volumes = VolumeTable()
+    package internal(set) var builds = BuildTable()
     /// Empty from rules 4 on.
     package internal(set) var homes = HomeTable()
 

@@ -24,7 +24,7 @@ package struct ImageName: Hashable, Sendable {
     }
 
     /// Equal for all spellings of one repository and tag.
-    var key: String {
+    package var key: String {
         let last = tagged.split(separator: "/").last?.split(separator: ":") ?? []
         return "\(repository):\(last.count > 1 ? last[1] : "latest")"
     }
