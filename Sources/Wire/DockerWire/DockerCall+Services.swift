@@ -62,10 +62,10 @@ extension DockerCall {
         spec.setRegistryAuth(registryAuth)
         try checkTasks(spec, after: nil)
         try review.checkTemplates(spec, after: nil)
-        let notes = try BuildChoice(call: self).settle(&spec, after: nil)
+        let (notes, offer) = try BuildRequest(call: self).settle(&spec, after: nil)
         let warnings = review.warnings(spec, fields).adding(notes)
         guard let id = ServiceID(seed.id) else { preconditionFailure("\(seed.id) is no id") }
-        return .propose([.createService(id, spec)] + more(id)) { outcomes in
+        return .propose([.createService(id, spec)] + offer + more(id)) { outcomes in
             let created = DockerReply.json(
                 ["ID": .string("\(id)"), "Warnings": warnings],
                 status: 201
@@ -87,7 +87,8 @@ extension DockerCall {
         var spec = try serviceSpec(fields)
         let old = try findService(name)
         var warnings = review.warnings(spec, fields).adding(spec.forceWarnings(after: old))
-        warnings = warnings.adding(try BuildChoice(call: self).settle(&spec, after: old))
+        let (notes, offer) = try BuildRequest(call: self).settle(&spec, after: old)
+        warnings = warnings.adding(notes)
         let updated = DockerReply.json(["Warnings": warnings])
         switch request.parameter("rollback") ?? "" {
         case "", "none": break
@@ -100,7 +101,9 @@ extension DockerCall {
         try review.checkTemplates(spec, after: old.spec)
         let kept = try request.keptRegistryAuth(of: old)
         spec.setRegistryAuth(request.registryAuth ?? kept)
-        return .propose([.updateService(old.id, version, spec)]) { Self.reply($0, or: updated) }
+        return .propose([.updateService(old.id, version, spec)] + offer) {
+            Self.reply($0, or: updated)
+        }
     }
 
     /// Reads a spec, refuses what cannot be carried out, and replaces names of networks by ids.

@@ -103,7 +103,9 @@ extension ClusterState {
             }
         }
         let build = spec.container?.showsBuild == false ? [ServiceLabel.build] : []
-        for label in [ServiceLabel.taskDevices, ServiceLabel.taskPorts] + build {
+        for label in [ServiceLabel.taskDevices, ServiceLabel.taskPorts, ServiceLabel.variants]
+            + build
+        {
             guard var container = spec.container, container.labels[label] != nil else { continue }
             container.labels[label] = nil
             spec.runtime = .container(container)
