@@ -2,23 +2,25 @@
 ///
 /// So its build is first copied to that task's node, which says in its description how far it is.
 extension NodeDescription {
-    /// The note for a build that has arrived.
-    package static let buildIsPresent = "present"
-
     /// What the node says of a build that a successor of one of its tasks waits for.
-    package subscript(note build: ImageBuild) -> String? {
-        get { engine?.labels[InternalLabel.buildPrefix + build.shortDigest] }
-        set { engine?.labels[InternalLabel.buildPrefix + build.shortDigest] = newValue }
+    package subscript(note build: ImageBuild) -> BuildStatus? {
+        get {
+            engine?.labels[InternalLabel.buildPrefix + build.shortDigest].map { BuildStatus($0) }
+        }
+        set {
+            engine?.labels[InternalLabel.buildPrefix + build.shortDigest] = newValue?.description
+        }
     }
 }
 
 extension ClusterState {
     /// The build that the node of an old task needs before the task may make room.
     func nextBuild(after old: SwarmTask) -> ImageBuild? {
-        guard let build = old.service.flatMap({ find($0) })?.value.spec.task.container?.build,
-            build != old.template.value.spec.container?.build,
-            let node = old.node.flatMap({ find($0) })?.value, node.runs(build),
-            node.level >= .images
+        guard let spec = old.service.flatMap({ find($0) })?.value.spec,
+            let builds = spec.task.container?.builds,
+            builds != old.template.value.spec.container?.builds,
+            let node = old.node.flatMap({ find($0) })?.value,
+            let build = node.build(among: builds), node.level >= .images, node.mayHoldCode(of: spec)
         else { return nil }
         return build
     }
@@ -27,8 +29,8 @@ extension ClusterState {
     func missingBuild(after old: SwarmTask) -> String? {
         guard let build = nextBuild(after: old), let node = old.node.flatMap({ find($0) })?.value
         else { return nil }
-        let note = node.description?[note: build] ?? "waiting for a copy of the image"
-        return note == NodeDescription.buildIsPresent ? nil : "\(node.callName): \(note)"
+        let note = node.description?[note: build] ?? .told("waiting for a copy of the image")
+        return note == .present ? nil : "\(node.callName): \(note)"
     }
 
     /// The running tasks of a service whose successors in an update have no node.

@@ -4,23 +4,27 @@ import DequeModule
 /// The leader's work for local builds: which node copies which build from where.
 ///
 /// It asks the nodes which builds they have, and compares that with what their tasks wait for. Each
-/// question names the builds in use, so a node can remove its copies of all others. Nothing is
-/// stored: a new leader asks again.
-package struct ImageCourier: ~Copyable, Engine {
+/// question names the builds in use, for the node's `BuildKeeper`. Only the builds that no node has
+/// are stored: a new leader asks again.
+package struct ImageCourier: Engine, Sendable {
     /// What a node is told and asked.
-    package struct Survey: Hashable, Sendable {
+    package struct Survey: Hashable, Sendable, Codable {
         /// All builds in use.
         package var builds: [ImageBuild] = []
         /// The names of those for other architectures.
         package var foreignNames: [String] = []
         /// Why a build that its tasks wait for does not arrive, by digest.
-        package var obstacles: [String: String] = [:]
+        package var obstacles: [String: BuildStatus] = [:]
         /// The builds about which it has to keep a note in its description.
         package var awaited: [ImageBuild] = []
+        /// The names of the builds that the swarm has had, by digest; nil from an older leader.
+        package var names: [String: String]?
+        /// Whether the clean-up has to keep all other builds, since the swarm was restored.
+        package var keepsOthers: Bool?
     }
 
     /// A node's answer.
-    package struct Stock: Hashable, Sendable {
+    package struct Stock: Hashable, Sendable, Codable {
         /// The digests of the builds in use that it has.
         package let digests: Set<String>
         /// Whether it has copies that it could not remove yet.
@@ -51,7 +55,7 @@ package struct ImageCourier: ~Copyable, Engine {
         case surveyed(NodeID, Stock?)
         /// Bytes of a copy have passed.
         case progressed(Copy)
-        case copied(Copy, failure: String?)
+        case copied(Copy, failure: BuildStatus.Failure?)
     }
 
     /// A survey or a copy needs its result as an input.
@@ -60,6 +64,8 @@ package struct ImageCourier: ~Copyable, Engine {
         case copy(Copy)
         /// End a copy early; it still has its result.
         case cancel(Copy)
+        /// Propose `setLostBuilds`; it needs no result, since it is repeated until the state has it.
+        case record(lost: [String])
     }
 
     /// It wakes for surveys and retries alike.
@@ -92,15 +98,16 @@ package struct ImageCourier: ~Copyable, Engine {
         var generation = 0
         var isAsked = false
         var hasFailed = false
+        var lostImages = 0
         var answeredAt: Moment
-        var obstacles: [String: String] = [:]
+        var obstacles: [String: BuildStatus] = [:]
         var awaited: [ImageBuild] = []
     }
 
     private struct Retry {
         var count = 0
         var notBefore = Moment.zero
-        var cause = ""
+        var cause: BuildStatus?
     }
 
     private var demand = ImageDemand()
@@ -112,6 +119,7 @@ package struct ImageCourier: ~Copyable, Engine {
     /// When each copy counts as stalled; one that was ended for that has no entry.
     private var deadlines: [Copy: Moment] = [:]
     private var retries: [ImageDemand.Need: Retry] = [:]
+    private var recorded: (lost: [String], again: Moment) = ([], .zero)
     private var due: Moment?
     private var outputs = Deque<Output>()
 
@@ -126,7 +134,10 @@ package struct ImageCourier: ~Copyable, Engine {
             holders[node]?.isAsked = false
             holders[node]?.answeredAt = now
             holders[node]?.hasFailed = stock == nil
-            holders[node]?.stock = stock
+            let used = demand.builds.keys.sorted().map(\.digest)
+            holders[node]?.stock = stock.map {
+                Stock(digests: $0.digests.intersection(used), hasLeftovers: $0.hasLeftovers)
+            }
         case .progressed(let copy): if deadlines[copy] != nil { extend(copy, at: now) }
         case .copied(let copy, let failure): finish(copy, failure, at: now)
         }
@@ -143,7 +154,7 @@ package struct ImageCourier: ~Copyable, Engine {
         }
         let missing = demand.needs.filter { need in
             !has(need.node, need.build)
-                && demand.nodes.contains { $0.id == need.node && $0.runs(need.build) }
+                && demand.nodes.contains { $0.id == need.node }
         }
         for need in missing { begin(need, at: now) }
         for build in demand.builds.keys.sorted()
@@ -160,7 +171,11 @@ package struct ImageCourier: ~Copyable, Engine {
     package mutating func next() -> Output? { outputs.popFirst() }
 
     private mutating func take(_ new: ImageDemand, at now: Moment) {
-        if new.builds != demand.builds { (generation, changedAt) = (generation + 1, now) }
+        // A deploy has brought a lost build back, which the last answers do not show.
+        let isOffered = demand.table?.lost.contains { new.table?.lost.contains($0) != true } == true
+        if new.builds != demand.builds || isOffered {
+            (generation, changedAt) = (generation + 1, now)
+        }
         demand = new
         let ids = Set(new.nodes.map(\.id))
         // A node that hangs keeps its connection open.
@@ -172,6 +187,10 @@ package struct ImageCourier: ~Copyable, Engine {
         retries = retries.filter { new.builds[$0.key.build] != nil && ids.contains($0.key.node) }
         for node in new.nodes where holders[node.id] == nil {
             holders[node.id] = Holder(answeredAt: now)
+        }
+        for node in new.nodes where holders[node.id]?.lostImages != node.description?.lostImages {
+            holders[node.id]?.lostImages = node.description?.lostImages ?? 0
+            holders[node.id]?.generation = -1
         }
     }
 
@@ -230,13 +249,16 @@ package struct ImageCourier: ~Copyable, Engine {
             isDue(changedAt.advanced(milliseconds: Rules.spareMilliseconds), at: now)
         else { return }
         let spare = demand.nodes
-            .filter { $0.runs(build) && !has($0.id, build) && holders[$0.id]?.hasFailed == false }
+            .filter {
+                demand.allows($0, toKeep: build) && !has($0.id, build)
+                    && holders[$0.id]?.hasFailed == false
+            }
             .map { ImageDemand.Need(node: $0.id, build: build) }
             .min { retries[$0]?.count ?? 0 < retries[$1]?.count ?? 0 }
         if let spare { begin(spare, at: now) }
     }
 
-    private mutating func finish(_ copy: Copy, _ failure: String?, at now: Moment) {
+    private mutating func finish(_ copy: Copy, _ failure: BuildStatus.Failure?, at now: Moment) {
         copies.removeAll { $0 == copy }
         let hasStalled = deadlines.removeValue(forKey: copy) == nil
         guard let failure else {
@@ -254,9 +276,7 @@ package struct ImageCourier: ~Copyable, Engine {
         let pause = min(1_000 << UInt64(min(retry.count, 10)), Rules.retryMillisecondsMax)
         retry.count += 1
         retry.notBefore = now.advanced(milliseconds: pause)
-        retry.cause =
-            "copying the image from \(copy.sourceName) failed, and is tried again: "
-            + (hasStalled ? "it has made no progress for minutes" : failure)
+        retry.cause = .failed(source: copy.sourceName, hasStalled ? .stalled : failure)
         retries[copy.need] = retry
         // The source may have lost the image.
         holders[copy.source]?.generation = -1
@@ -265,7 +285,7 @@ package struct ImageCourier: ~Copyable, Engine {
     // MARK: Surveys
 
     private mutating func survey(_ missing: [ImageDemand.Need], at now: Moment) {
-        let lost = Set(missing.map(\.build)).filter { build in
+        let lost = demand.builds.keys.sorted().filter { build in
             !demand.nodes.contains { has($0.id, build) }
         }
         let isSearched = demand.nodes.allSatisfy { node in
@@ -274,15 +294,15 @@ package struct ImageCourier: ~Copyable, Engine {
             }
                 ?? false
         }
-        var obstacles: [NodeID: [String: String]] = [:]
+        var obstacles: [NodeID: [String: BuildStatus]] = [:]
         for need in missing {
             let name = demand.builds[need.build]?.first ?? ""
             obstacles[need.node, default: [:]][need.build.digest] =
                 lost.contains(need.build) && isSearched
-                ? "no reachable node has the build \(need.build.shortDigest) of \(name); "
-                    + "start a node that has it, or build and deploy again"
+                ? .lost(need.build, name: name)
                 : retries[need]?.cause
         }
+        record(lost, at: now)
         let waiting = Set(demand.needs.map(\.node))
         var room = Rules.surveysMax - holders.values.count(where: \.isAsked)
         for node in demand.nodes.filter({ waiting.contains($0.id) }) + demand.nodes where room > 0 {
@@ -299,6 +319,21 @@ package struct ImageCourier: ~Copyable, Engine {
         }
     }
 
+    /// A build counts as lost only once all nodes have answered, and as found at the first answer.
+    private mutating func record(_ lost: [ImageBuild], at now: Moment) {
+        guard let known = demand.table?.lost else { return }
+        let isCertain =
+            demand.isSettled && !demand.nodes.isEmpty
+            && demand.nodes.allSatisfy { isInformed($0.id) && holders[$0.id]?.stock != nil }
+        let digests = lost.map(\.digest).filter { isCertain || known.contains($0) }
+        guard digests != known, digests != recorded.lost || isDue(recorded.again, at: now) else {
+            return
+        }
+        recorded = (digests, now.advanced(milliseconds: Rules.waitingMilliseconds))
+        due = min(due ?? recorded.again, recorded.again)
+        outputs.append(.record(lost: digests))
+    }
+
     /// The time between two surveys; nil if the node is known to have nothing.
     private func pause(of holder: Holder, isWaiting: Bool, _ isSearching: Bool) -> UInt64? {
         if isWaiting { return Rules.waitingMilliseconds }
@@ -308,15 +343,27 @@ package struct ImageCourier: ~Copyable, Engine {
         return isSearching || holder.hasFailed ? Rules.searchMilliseconds : Rules.restMilliseconds
     }
 
-    private mutating func ask(_ node: Node, _ obstacles: [String: String], _ awaited: [ImageBuild])
-    {
+    private mutating func ask(
+        _ node: Node,
+        _ obstacles: [String: BuildStatus],
+        _ awaited: [ImageBuild]
+    ) {
         var survey = Survey(
             builds: demand.builds.keys.sorted(),
             obstacles: obstacles,
             awaited: awaited
         )
-        survey.foreignNames = survey.builds.filter { !node.runs($0) }
-            .flatMap { demand.builds[$0] ?? [] }
+        survey.foreignNames = survey.builds.filter {
+            $0.architecture != node.description?.architectures.first
+        }
+        .flatMap { demand.builds[$0] ?? [] }
+        let known = (demand.table?.known ?? []).filter { !$0.isKept }.flatMap { known in
+            known.builds.map { ($0.digest, known.name) }
+        }
+        survey.names = Dictionary(
+            known + survey.builds.map { ($0.digest, ImageName(demand.builds[$0]?.first ?? "").key) }
+        ) { $1 }
+        survey.keepsOthers = demand.isRestored
         holders[node.id]?.isAsked = true
         holders[node.id]?.generation = generation
         holders[node.id]?.obstacles = obstacles

@@ -19,15 +19,37 @@ struct ImageDemand: Sendable {
     /// The nodes that can take part, managers first.
     private(set) var nodes: [Node] = []
 
+    /// Nil while some managers do not know it.
+    private(set) var table: BuildTable?
+    private(set) var isRestored = false
+    /// Whether each node is known to be up or down.
+    private(set) var isSettled = false
+    /// The specs that name each build, with their services' current ones.
+    private var owners: [ImageBuild: [(ServiceSpec, ServiceSpec)]] = [:]
+
     init() {}
 
     init(_ state: ClusterState) {
         var (needs, awaited) = (Set<Need>(), Set<Need>())
+        let able = state.allNodes.filter {
+            $0.status.state == .ready && $0.level >= .images && $0.description?.problem == nil
+        }
+        nodes = able.filter { $0.role == .manager } + able.filter { $0.role != .manager }
+        table = state.rulesVersion >= .volumes ? state.builds : nil
+        isRestored = state.volumes.common.isRestored
+        isSettled = !state.nodes.contains {
+            ![.ready, .down].contains($0.value.value.status.state)
+        }
         for (id, service) in state.services {
-            let builds = [service.value.spec, service.value.previousSpec].compactMap {
-                note($0?.task)
+            let specs = [service.value.spec, service.value.previousSpec].compactMap(\.self).filter {
+                $0.task.container?.build != nil
             }
-            if builds.isEmpty { continue }
+            for spec in specs {
+                for build in note(spec.task) {
+                    owners[build, default: []].append((spec, service.value.spec))
+                }
+            }
+            if specs.isEmpty { continue }
             for (old, _) in state.predecessors(in: service.value) {
                 guard let node = old.node, let build = state.nextBuild(after: old) else { continue }
                 awaited.insert(Need(node: node, build: build))
@@ -35,28 +57,30 @@ struct ImageDemand: Sendable {
             for task in state.sharedTasks(of: id) where task.value.isLive {
                 let isWaiting = task.value.observed < .ready && task.value.desired < .shutdown
                 guard isWaiting || task.value.template !== service.value.template,
-                    let build = note(task.value.template.value.spec), isWaiting,
-                    task.value.observed >= .assigned, let node = task.value.node
+                    case let all = note(task.value.template.value.spec), isWaiting,
+                    task.value.observed >= .assigned, let node = task.value.node,
+                    let build = state.find(node)?.value.build(among: all)
                 else { continue }
                 needs.insert(Need(node: node, build: build))
             }
         }
         (self.needs, self.awaited) = (needs.union(awaited).sorted(), awaited.sorted())
-        let able = state.allNodes.filter {
-            $0.status.state == .ready && $0.level >= .images && $0.description?.problem == nil
-        }
-        nodes = able.filter { $0.role == .manager } + able.filter { $0.role != .manager }
     }
 
-    private mutating func note(_ spec: TaskSpec?) -> ImageBuild? {
-        guard let container = spec?.container, let build = container.build else { return nil }
-        if builds[build]?.contains(container.image) != true {
+    /// Whether a node may get a spare copy.
+    func allows(_ node: Node, toKeep build: ImageBuild) -> Bool {
+        node.build(among: [build]) != nil
+            && (owners[build] ?? []).contains {
+                node.mayHoldCode(of: $0) && node.mayHoldCode(of: $1)
+            }
+    }
+
+    private mutating func note(_ spec: TaskSpec) -> [ImageBuild] {
+        guard let container = spec.container else { return [] }
+        let all = container.builds
+        for build in all where builds[build]?.contains(container.image) != true {
             builds[build, default: []].append(container.image)
         }
-        return build
+        return all
     }
-}
-
-extension Node {
-    func runs(_ build: ImageBuild) -> Bool { build.runs(on: description?.platform ?? Platform()) }
 }

@@ -23,7 +23,7 @@ package struct Forecast: Sendable {
     private static let turnsMax = 30_000
 
     private var store: ClusterStore
-    /// Tasks that never got a node; an update that pauses removes them from the state.
+    /// Tasks that never got a node or their build; an update that pauses removes them from the state.
     package private(set) var unplaced: [Place: SwarmTask] = [:]
     /// Whether the leader came to rest within the limit.
     package private(set) var isComplete = false
@@ -97,7 +97,11 @@ package struct Forecast: Sendable {
             if task.observed < .assigned, task.reason != nil, task.desired < .shutdown {
                 unplaced[Place(task)] = task
             } else if task.observed == .assigned {
-                unplaced[Place(task)] = nil
+                var waiting = task
+                waiting.reason = state.lostBuild(of: task.template.value.spec).map {
+                    Reason(.waitsForAgent, "\($0)", since: .zero)
+                }
+                unplaced[Place(task)] = waiting.reason == nil ? nil : waiting
             }
             return task
         }
@@ -105,7 +109,9 @@ package struct Forecast: Sendable {
 
     private func report(of id: TaskID, at time: Timestamp) -> Command? {
         guard let task = state.task(id), let node = task.node, let next = Self.next(task),
-            state.find(node)?.value.status.state != .down
+            state.find(node)?.value.status.state != .down,
+            next == .shutdown || task.observed >= .ready
+                || state.lostBuild(of: task.template.value.spec) == nil
         else { return nil }
         var status = TaskStatus(state: next, message: "")
         status.time = time

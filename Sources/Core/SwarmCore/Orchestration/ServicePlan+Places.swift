@@ -184,6 +184,9 @@ extension ServicePlan {
         for target: Shared<SwarmTask>,
         _ cause: TaskCause
     ) {
+        if state.lostBuild(of: target.value.template.value.spec) != nil {
+            return wait(until: time.advanced(by: 1))
+        }
         guard target.value.observed < .assigned, let since = target.value.times.last?.time else {
             guard cause == .nodeDrained else { return }
             // A drained node must become empty at some point.
@@ -225,9 +228,9 @@ extension ServicePlan {
     }
 
     private func suits(_ node: Node) -> Bool {
-        guard let container = service.spec.task.container, let build = container.build else {
+        guard let container = service.spec.task.container, container.build != nil else {
             return judge.fits(node)
         }
-        return judge.fits(node) && node.admits(build, named: container.image)
+        return judge.fits(node) && node.admits(container.builds, named: container.image)
     }
 }

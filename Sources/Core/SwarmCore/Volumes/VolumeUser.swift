@@ -67,13 +67,7 @@ package struct VolumeUser: Sendable {
             let other = other.service.value.spec.task.container
         else { return false }
         return own.command + own.arguments == other.command + other.arguments
-            && Self.repository(of: own.image) == Self.repository(of: other.image)
-    }
-
-    private static func repository(of image: String) -> [Substring] {
-        var parts = image.prefix { $0 != "@" }.split(separator: "/")
-        if let last = parts.popLast() { parts.append(last.prefix { $0 != ":" }) }
-        return Array(parts.drop { ["docker.io", "index.docker.io", "library"].contains($0) })
+            && ImageName(own.image).repository == ImageName(other.image).repository
     }
 }
 

@@ -31,7 +31,7 @@ struct TaskForecast {
             $0.isLive && $0.desired < .shutdown && $0.observed >= .assigned
         }
         let new = tasks(in: forecast.state).filter {
-            $0.desired < .shutdown && $0.observed >= .assigned || $0.observed == .complete
+            $0.desired < .shutdown && $0.observed > .assigned || $0.observed == .complete
         }.filter { before.task($0.id) == nil }
         let (taken, renewed) = (
             Set(old.map(Forecast.Place.init)), Set(new.map(Forecast.Place.init))

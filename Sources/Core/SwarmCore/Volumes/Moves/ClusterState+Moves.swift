@@ -145,6 +145,9 @@ extension ClusterState {
             {
                 lacks.append("it is pinned to the bind mount \(bind.name)")
             }
+            if let lost = service(named: slot.service).flatMap({ lostBuild(of: $0.spec.task) }) {
+                lacks.append("\(lost)")
+            }
             if lacks.isEmpty { continue }
             let role = slot == move.slot ? "" : ", which uses the same volume"
             return
