@@ -54,6 +54,7 @@ package enum DockerRoute: Hashable, Sendable {
         case push = "POST push"
         case inspect = "GET json"
         case save = "GET get"
+        case prune = "POST prune"
         case other
     }
 

@@ -1,14 +1,20 @@
 package import JSONWire
 package import SwarmCore
 
-/// The filters of `docker network prune` and `docker container prune`.
+/// The filters of a prune of networks, containers or images.
 package struct PruneFilter: Sendable {
     private let filters: Filters
     private let createdBefore: Timestamp?
 
     /// Throws: `DockerFault` for a filter that Docker refuses too.
     package init(_ request: DockerRequest, at now: Timestamp) throws(DockerFault) {
-        filters = try Filters(request, allowed: ["label", "label!", "until"])
+        filters = try Filters(
+            request,
+            allowed: Set(
+                ["label", "label!", "until"]
+                    + (request.route == .image(.prune) ? ["dangling"] : [])
+            )
+        )
         createdBefore = try filters.values("until").map { text throws(DockerFault) in
             if let time = ClientTime.timestamp(text) { return time }
             guard let age = ClientTime.duration(text) else {
@@ -18,6 +24,11 @@ package struct PruneFilter: Sendable {
         }.min()
     }
 
+    /// Whether a prune of images removes those with a tag too.
+    package var removesTagged: Bool {
+        filters.values("dangling").contains { ["false", "0"].contains($0) }
+    }
+
     /// Whether an unused object is removed.
     func admits(_ labels: Labels, created: Timestamp) -> Bool {
         filters.admits(labels: labels)
@@ -25,7 +36,7 @@ package struct PruneFilter: Sendable {
             && createdBefore.map { created < $0 } ?? true
     }
 
-    /// Whether a stopped container of the engine's list is removed.
+    /// Whether a stopped container or an unused image of the engine's list is removed.
     package func admits(container: JSONValue) -> Bool {
         var labels = Labels()
         for label in container["Labels"]?.objectValue ?? [] {

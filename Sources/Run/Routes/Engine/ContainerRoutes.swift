@@ -100,6 +100,7 @@ final class ContainerRoutes: Sendable {
         case .container(let name, .inspect): return await inspect(name, request, proxy)
         case .diskUsage: return await usage(request, proxy)
         case .pruneVolumes: return try await swarm.pruneVolumes(request)
+        case .image(.prune): return try await swarm.pruneImages(request, proxy)
         case .pruneContainers: return try await proxy.prune(request.docker)
         case .createContainer:
             guard let body = Self.creation(request) else { return nil }
