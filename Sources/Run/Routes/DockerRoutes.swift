@@ -76,6 +76,9 @@ package struct DockerRoutes: Sendable {
         switch answer {
         case .reply(let reply): return whole(reply)
         case .propose(let commands, let reply):
+            do { try await swarm.hold(node.image, for: commands) } catch {
+                return whole(.failure(error))
+            }
             let reply = await propose(commands, isRemoval: docker.method == "DELETE", reply)
             return whole(pin.completing(reply))
         case .order(let order): return whole(await swarm.execute(order))

@@ -124,7 +124,10 @@ extension LocalNode {
             }
         }
         calls.register(.images) { [weak self] call, _, _ in
-            try await ImageCall.serve(call, on: self?.running)
+            guard let parts = self?.running, let store = parts.images,
+                let engine = parts.agent?.engine
+            else { throw CallFailure.refused("its container engine does not answer") }
+            try await ImageCall.serve(call, store, engine)
         }
         calls.register(.examination) { [weak self] call, _, _ in
             guard let self else { return }

@@ -42,15 +42,15 @@ package final class IncomingCall: Sendable {
     /// Sends a part of a reply, as fast as the manager reads it.
     package func write(_ bytes: [UInt8]) async throws {
         for start in stride(from: 0, to: bytes.count, by: NodeCall.partBytes) {
-            try await send(Array(bytes[start...].prefix(NodeCall.partBytes)))
+            try await send(NodeCall.part(of: bytes, from: start))
         }
     }
 
     /// Sends lines of a log in one write.
     package func write(lines: [LogFrame]) async throws {
         // Encoded here, because the connection's thread also sends the heartbeats.
-        var bytes: [UInt8] = []
-        for line in lines { bytes += NodeMessage.logFrame(line).frame }
+        var bytes = lines.first.map { NodeMessage.logFrame($0).frame } ?? []
+        for line in lines.dropFirst() { bytes += NodeMessage.logFrame(line).frame }
         try await withCheckedThrowingContinuation { continuation in
             inbox.post(.write(token, bytes) { continuation.resume(with: $0) })
         }

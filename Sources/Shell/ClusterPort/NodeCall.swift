@@ -51,8 +51,13 @@ package final class NodeCall: Sendable {
     package func write(_ bytes: [UInt8]) async throws {
         for start in stride(from: 0, to: bytes.count, by: Self.partBytes) {
             try await pipe.takeCredit()
-            send(Array(bytes[start...].prefix(Self.partBytes)))
+            send(Self.part(of: bytes, from: start))
         }
+    }
+
+    /// Most writes are one part, which needs no copy.
+    static func part(of bytes: [UInt8], from start: Int) -> [UInt8] {
+        bytes.count <= partBytes ? bytes : Array(bytes[start...].prefix(partBytes))
     }
 
     /// Marks the end of a body.

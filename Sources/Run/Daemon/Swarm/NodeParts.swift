@@ -50,6 +50,7 @@ final class NodeParts: Sendable {
             await withDiscardingTaskGroup { group in
                 if let agent {
                     group.addTask { await agent.run() }
+                    group.addTask { await images.watch { agent.engine } }
                     group.addTask { await networks.run() }
                 }
                 for await job in waiting {

@@ -1,3 +1,4 @@
+import Transfers
 import Agent
 import Base
 import ClusterPort

@@ -136,9 +136,7 @@ final class SwarmManager: Sendable {
         late.set(raft)
         try leadership.start { [raft] entry, end in raft.propose(entry) { end(ProposalEnd($0)) } }
         Task { await surveyVolumes() }
-        let views = board.values()
-        let delivery = ImageDelivery(port: port, source: node.images)
-        Task { await delivery.run(views.map { $0.isLeading ? $0.state : nil }) }
+        Task { await ImageDelivery(self, source: node.images).run() }
     }
 
     /// What connections to other managers need.

@@ -28,6 +28,7 @@ extension SwarmService {
         if status.parts != nil { all += await host.networkProblems(isThorough: isThorough) }
         all += membershipProblems(node, status) + status.lasting
         if let state = status.manager?.state {
+            all += state.buildProblems.prefix(100).map { NodeProblem(.images, $0) }
             all += state.volumeProblems.prefix(100).map { NodeProblem(.volumes, $0.text) }
             all += NetworkRoom.all(in: state).compactMap(\.warning).prefix(20).map {
                 NodeProblem(.addresses, $0)

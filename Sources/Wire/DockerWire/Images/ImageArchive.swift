@@ -27,6 +27,7 @@ package struct ImageArchive: Sendable {
     /// The digests of the files that may be configurations.
     private var digests: [String: String] = [:]
     private var manifest = JSONValue.null
+    private var sources: [String] = []
     private var open: (name: String, size: Int, isPassed: Bool)?
     /// The content of the open file while it may be JSON.
     private var document: [UInt8]?
@@ -39,7 +40,14 @@ package struct ImageArchive: Sendable {
     /// Reads the next part, and returns what to pass on, without the archive's trailer.
     package mutating func read(_ bytes: [UInt8]) throws(TarReader.Fault) -> [UInt8] {
         var out: [UInt8] = []
-        for item in try reader.read(bytes) {
+        let items = try reader.read(bytes)
+        // Most parts are the middle of a layer, which needs no copy.
+        if items.count == 1, document == nil, case .content(let part) = items[0],
+            part.count == bytes.count
+        {
+            return open?.isPassed == true ? bytes : []
+        }
+        for item in items {
             guard files.count + links.count < Self.entriesMax else {
                 throw TarReader.Fault("the archive has too many files")
             }
@@ -79,12 +87,25 @@ package struct ImageArchive: Sendable {
         if let document = document.take() {
             if name == Self.manifestName {
                 manifest = (try? JSONValue(parsing: document))?.arrayValue?.first ?? .null
+            } else if name == "index.json" {
+                sources = Self.sources(in: (try? JSONValue(parsing: document)) ?? .null)
             } else {
                 let digits = hash(document).map { String(UInt16($0) + 256, radix: 16).dropFirst() }
                 digests[name] = digits.joined()
             }
         }
         return isPassed ? TarWriter.padding(after: size) : []
+    }
+
+    private static func sources(in index: JSONValue) -> [String] {
+        let prefix = "containerd.io/distribution.source."
+        return (index["manifests"]?.arrayValue?.first?["annotations"]?.objectValue ?? []).filter {
+            $0.key.hasPrefix(prefix)
+        }.flatMap { member in
+            (member.value.stringValue ?? "").split(separator: ",").map {
+                "\(member.key.dropFirst(prefix.count).prefix(255))/\($0)"
+            }
+        }
     }
 
     /// The files of a whole archive, by the names under which they were passed on.
@@ -94,6 +115,8 @@ package struct ImageArchive: Sendable {
         package let configuration: String
         /// From the lowest up; nil for one that the archive lacks.
         package let layers: [String?]
+        /// The repositories that containerd's store has pulled it from or pushed it to, without ports.
+        package let sources: [String]
     }
 
     /// Throws: `TarReader.Fault` unless the archive was read to its end and has an image.
@@ -108,7 +131,12 @@ package struct ImageArchive: Sendable {
             throw TarReader.Fault("the archive has no image")
         }
         let layers = (manifest["Layers"]?.arrayValue ?? []).map { files[resolved($0)] }
-        return Contents(digest: digest, configuration: configuration, layers: layers)
+        return Contents(
+            digest: digest,
+            configuration: configuration,
+            layers: layers,
+            sources: sources
+        )
     }
 
     /// The end of an archive for `docker load`, which gives the image no other tag than this one.

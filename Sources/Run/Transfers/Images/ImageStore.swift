@@ -1,3 +1,5 @@
+import HTTPClient
+import LinuxSystem
 package import Agent
 import DockerWire
 import JSONWire
@@ -7,31 +9,35 @@ import Waiting
 
 /// The local builds in a node's container engine.
 ///
-/// A copy from another node has a tag of its own, which is all that marks it. Other images are
-/// only read.
+/// Each build of a service has a tag of Waggle's, also on its builder. Other images are only read.
 package final class ImageStore: Sendable {
     /// No registry can have this name (RFC 6761), so nothing ever pulls a copy's tag.
     private static let copyPrefix = "waggle.invalid/"
 
-    /// What never changes for an image's id.
+    /// What is known of an image's id.
     private struct Facts {
         var layers: [String]?
-        var configuration: String?
+        /// By variant, with the time of the last push or pull before each.
+        var scans: [String?: (contents: ImageArchive.Contents, after: Int)] = [:]
     }
 
     /// What the tasks that wait for a build show, by digest.
     struct Notes: Sendable {
-        var obstacles: [String: String] = [:]
-        var progress: [String: String] = [:]
+        var obstacles: [String: BuildStatus] = [:]
+        var progress: [String: BuildStatus] = [:]
         /// The builds that the node's description has a note for, and whether it has each.
         var awaited: [ImageBuild: Bool] = [:]
+        /// The images of the builds in use, and how often one of them has lost a tag.
+        var usedIDs: Set<String> = []
+        var losses = 0
 
-        subscript(build: ImageBuild) -> String? {
+        subscript(build: ImageBuild) -> BuildStatus? {
             progress[build.digest] ?? obstacles[build.digest]
         }
     }
 
     let notes = Watched(Notes())
+    let keeper = Mutex(BuildKeeper())
     private let platform: Platform
     private let facts = Mutex<[String: Facts]>([:])
     private let names = Mutex<[String]>([])
@@ -43,8 +49,9 @@ package final class ImageStore: Sendable {
     package func describe(_ description: inout NodeDescription) {
         description.ownImages = names.withLock { $0 }
         let notes = notes.value
+        (description.architectures, description.lostImages) = (architectures, notes.losses)
         for (build, isPresent) in notes.awaited {
-            description[note: build] = isPresent ? NodeDescription.buildIsPresent : notes[build]
+            description[note: build] = isPresent ? .present : notes[build]
         }
     }
 
@@ -62,17 +69,28 @@ package final class ImageStore: Sendable {
             ? ImageBuild.digest(in: "sha256:\(tag.split(separator: ":").last ?? "")") : nil
     }
 
+    private var architectures: [String] { Architectures.runnable(on: platform.architecture) }
+
+    /// Whether a prune has to keep an image with this tag.
+    package func spares(tag: String) -> Bool {
+        Self.digest(inTag: tag).map { digest in keeper.withLock { $0.spares(digest) } } ?? false
+    }
+
     // MARK: Finding builds
 
     /// The name by which a task's container gets its build.
     ///
     /// Throws: `AgentHooks.NotReady` until the node has it.
     package func reference(for spec: ContainerSpec, _ engine: EngineClient) async throws -> String {
-        guard let build = spec.build else { return spec.image }
-        guard build.runs(on: platform) else {
-            if try await hasOwn(spec.image, engine) { return spec.image }
+        guard let first = spec.build else { return spec.image }
+        if spec.builds.best(for: [platform.architecture]) == nil,
+            try await hasOwn(spec.image, engine)
+        {
+            return spec.image
+        }
+        guard let build = spec.builds.best(for: architectures) else {
             throw AgentHooks.Refusal(
-                description: "the build of \(spec.image) is for \(build.architecture); "
+                description: "the build of \(spec.image) is for \(first.architecture); "
                     + "build it on this node too"
             )
         }
@@ -85,7 +103,8 @@ package final class ImageStore: Sendable {
         // The engine is asked again when there is news, and once a second.
         _ = await notes.first(within: .seconds(1)) { $0[build] == note ? nil : true }
         throw AgentHooks.NotReady(
-            notes.value[build] ?? "waiting for a copy of \(spec.image) from another node"
+            notes.value[build]?.description
+                ?? "waiting for a copy of \(spec.image) from another node"
         )
     }
 
@@ -111,6 +130,12 @@ package final class ImageStore: Sendable {
         if let copy = all.first(where: { $0.tags.map(Self.digest).contains(build.digest) }) {
             return copy.id
         }
+        let scanned = facts.withLock { facts in
+            all.first {
+                facts[$0.id]?.scans.values.contains { $0.contents.digest == build.digest } == true
+            }
+        }
+        if let scanned { return scanned.id }
         // One image that cannot be read must not hide the others.
         for image in all
         where ImageBuild.mark(of: await layers(of: image.id, engine)) == build.lastLayer {
@@ -120,13 +145,28 @@ package final class ImageStore: Sendable {
     }
 
     /// The digest of an image's configuration, after `sha256:`.
-    func configuration(of id: String, _ engine: EngineClient) async throws -> String {
-        guard engine.settings.hasContainerdStore else { return id }
-        if let known = facts.withLock({ $0[id]?.configuration }) { return known }
-        // The API shows it nowhere else.
-        let digest = "sha256:\(try await engine.save(id, .scan).digest)"
-        facts.withLock { $0[id, default: Facts()].configuration = digest }
-        return digest
+    func configuration(
+        of id: String,
+        variant: String? = nil,
+        _ engine: EngineClient
+    ) async throws -> String {
+        engine.settings.hasContainerdStore
+            ? "sha256:\(try await scan(id, variant: variant, engine).digest)" : id
+    }
+
+    /// Reads an image's archive for what the API does not show; again only after a push or a pull.
+    func scan(
+        _ id: String,
+        variant: String? = nil,
+        after time: Int = 0,
+        _ engine: EngineClient
+    ) async throws -> ImageArchive.Contents {
+        if let known = facts.withLock({ $0[id]?.scans[variant] }), known.after >= time {
+            return known.contents
+        }
+        let contents = try await engine.save(id, .scan, variant: variant)
+        facts.withLock { $0[id, default: Facts()].scans[variant] = (contents, time) }
+        return contents
     }
 
     private func layers(of id: String, _ engine: EngineClient) async -> [String] {
@@ -150,33 +190,85 @@ package final class ImageStore: Sendable {
 
     // MARK: Surveys
 
-    /// Removes the copies of all other builds, and returns which of these the node has.
-    func survey(_ order: ImageCall.Survey, _ engine: EngineClient) async throws -> ImageCall.Stock {
+    /// Tags the builds in use, removes those that have expired, and returns which the node has.
+    func survey(
+        _ order: ImageCourier.Survey,
+        _ engine: EngineClient
+    ) async throws -> ImageCourier.Stock {
         notes.change { $0.obstacles = order.obstacles }
-        let (listed, builds) = (
-            try await engine.images(), order.builds.compactMap { ImageBuild($0) }
-        )
-        let (ids, used) = (Set(listed.map(\.id)), Set(builds.map(\.digest)))
+        let listed = try await engine.images()
+        let ids = Set(listed.map(\.id))
         facts.withLock { all in all = all.filter { ids.contains($0.key) } }
-        var (stock, own) = (ImageCall.Stock(), Set<String>())
-        for build in builds where notes.value.progress[build.digest] == nil {
-            if try await find(build, engine, among: listed) != nil {
-                stock.digests.append(build.digest)
+        var (found, own) = ([String: String](), Set<String>())
+        let tagged = Set(listed.flatMap(\.tags).compactMap(Self.digest))
+        for build in order.builds where notes.value.progress[build.digest] == nil {
+            guard let id = try await find(build, engine, among: listed) else { continue }
+            found[build.digest] = id
+            // An earlier version has deployed it, or a user has removed the tag.
+            if !tagged.contains(build.digest) {
+                try? await engine.tag(
+                    id,
+                    as: Self.tag(of: build, named: order.names?[build.digest] ?? "")
+                )
             }
         }
         for name in order.foreignNames where (try? await hasOwn(name, engine)) == true {
             own.insert(name)
         }
         names.withLock { $0 = own.sorted() }
-        let awaited = order.awaited.compactMap { ImageBuild($0) }.prefix(100)
-            .map { ($0, stock.digests.contains($0.digest)) }
-        notes.change { $0.awaited = Dictionary(awaited) { first, _ in first } }
+        let awaited = order.awaited.prefix(100).map { ($0, found[$0.digest] != nil) }
+        notes.change { ($0.awaited, $0.usedIDs) = (Dictionary(awaited) { $1 }, Set(found.values)) }
+        await cleanUp(listed, order, engine)
+        return ImageCourier.Stock(
+            digests: Set(found.keys),
+            hasLeftovers: !tagged.isSubset(of: found.keys)
+        )
+    }
+
+    private func cleanUp(
+        _ listed: [EngineImage],
+        _ order: ImageCourier.Survey,
+        _ engine: EngineClient
+    ) async {
+        var all: [BuildKeeper.Held: (tag: String, image: EngineImage)] = [:]
         for image in listed {
-            for tag in image.tags where Self.digest(inTag: tag).map(used.contains) == false {
-                if (try? await remove(tag, of: image, engine)) == nil { stock.hasLeftovers = true }
+            for tag in image.tags {
+                guard let digest = Self.digest(inTag: tag) else { continue }
+                all[
+                    .init(
+                        digest: digest,
+                        name: ImageName(tag).repository,
+                        created: Int(image.created.nanoseconds / 1_000_000_000)
+                    )
+                ] = (tag, image)
             }
         }
-        return stock
+        for held in keeper.withLock({ $0.expired(among: Array(all.keys), order, at: Clock.now()) })
+        {
+            // A deploy may have taken it meanwhile. After a failure, the next survey tries again.
+            if let (tag, image) = all[held], !spares(tag: tag) {
+                try? await remove(tag, of: image, engine)
+            }
+        }
+    }
+
+    /// Counts the builds in use that are removed at the engine's socket, until its task is cancelled.
+    package func watch(_ engine: @Sendable () -> EngineClient?) async {
+        let filters = EngineClient.escape("\(["type": ["image"]] as JSONValue)")
+        // After the events have ended, the next survey opens them again.
+        for await notes in notes.values() where !notes.usedIDs.isEmpty {
+            guard let call = try? await engine()?.open("GET", "/events?filters=" + filters).call
+            else { continue }
+            defer { call.close() }
+            var lines = JSONLines(call)
+            while let event = try? await lines.next() {
+                let id = "sha256:" + (event["Actor"]?["ID"]?.stringValue ?? "").suffix(64)
+                guard ["untag", "delete", "remove"].contains(event["Action"]),
+                    self.notes.value.usedIDs.contains(id)
+                else { continue }
+                self.notes.change { $0.losses += 1 }
+            }
+        }
     }
 
     /// Removes a copy's tag, and with its last tag the image; throws while a container needs it.

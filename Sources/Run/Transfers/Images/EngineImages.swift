@@ -1,3 +1,4 @@
+import FoundationEssentials
 import Agent
 import DockerWire
 import HTTPClient
@@ -14,6 +15,9 @@ struct EngineImage: Sendable {
     let architecture: String
     /// The digests of the unpacked layers, from the lowest up; a list of images has none.
     let layers: [String]
+    let created: Timestamp
+    /// The other architectures that containerd's store has it for.
+    let variants: [String]
 
     init(_ json: JSONValue) {
         func texts(_ value: JSONValue?) -> [String] {
@@ -23,6 +27,17 @@ struct EngineImage: Sendable {
         (tags, digests) = (texts(json["RepoTags"]), texts(json["RepoDigests"]).map(ImageName.init))
         architecture = json["Architecture"]?.stringValue ?? ""
         layers = texts(json["RootFS"]?["Layers"])
+        // A list has seconds. Zero stands for an unknown time, but is that of reproducible builds.
+        let time =
+            json["Created"]?.stringValue.flatMap(RFC3339.nanoseconds) ?? Int64(
+                UInt32(clamping: json["Created"]?.intValue ?? 0)
+            ) * 1_000_000_000
+        created = Timestamp(nanoseconds: max(time, 1))
+        let platforms = (json["Manifests"]?.arrayValue ?? []).filter { $0["Available"] == true }
+            .compactMap { $0["ImageData"]?["Platform"] }
+        variants = Set(
+            platforms.filter { $0["os"] == "linux" }.compactMap { $0["architecture"]?.stringValue }
+        ).subtracting([architecture]).sorted()
     }
 }
 
@@ -36,9 +51,20 @@ extension EngineClient {
     /// Whether `docker save` names each layer by its digest.
     var namesLayersByDigest: Bool { isPodman || loadsPartially && version >= APIVersion(1, 44) }
 
-    func image(_ name: String) async throws(EngineFault) -> EngineImage? {
+    /// Whether it shows and saves each platform of an image.
+    private var knowsPlatforms: Bool { settings.hasContainerdStore && version >= APIVersion(1, 49) }
+
+    private func query(for architecture: String?) -> String {
+        guard let architecture, knowsPlatforms else { return "" }
+        return "?platform="
+            + Self.escape("\(["os": "linux", "architecture": .string(architecture)] as JSONValue)")
+    }
+
+    /// `variant`: one of the image's `variants`.
+    func image(_ name: String, variant: String? = nil) async throws(EngineFault) -> EngineImage? {
         do {
-            return EngineImage(try await get("/images/\(Self.escapePath(name))/json"))
+            let query = variant == nil && knowsPlatforms ? "?manifests=1" : query(for: variant)
+            return EngineImage(try await get("/images/\(Self.escapePath(name))/json" + query))
         } catch {
             if error.status == 404 { return nil }
             throw error
@@ -55,11 +81,12 @@ extension EngineClient {
     func save(
         _ id: String,
         _ use: ImageArchive.Use,
+        variant: String? = nil,
         to write: ([UInt8]) async throws -> Void = { _ in }
     ) async throws -> ImageArchive.Contents {
         let (_, call) = try await open(
             "GET",
-            "/images/\(Self.escapePath(id))/get",
+            "/images/\(Self.escapePath(id))/get" + query(for: variant),
             timeoutMilliseconds: Self.saveMilliseconds
         )
         defer { call.close() }
@@ -108,21 +135,46 @@ extension EngineClient {
         return status < 400 ? nil : .refused(status: status, message: "status \(status)")
     }
 
-    /// Whether the registry of a name may have it: it neither denies the name nor is unreachable.
-    func registryMayHave(_ name: String, auth: String?) async -> Bool {
-        let path =
-            isPodman
-            ? "/libpod/manifests/\(Self.escape(name))/json"
-            : "/distribution/\(Self.escapePath(name))/json"
-        do {
-            let headers = auth.map { [HTTPHeader("X-Registry-Auth", $0)] } ?? []
-            try await open("GET", path, headers: headers, timeoutMilliseconds: 10_000).call.close()
-            return true
-        } catch {
-            return ["toomanyrequests", "unexpected HTTP status: 5"].contains {
-                "\(error)".contains($0)
+    /// The digest that a name has at its registry; nil if that does not answer.
+    func registryDigest(of name: String, auth: String?) async -> String? {
+        let headers = auth.map { [HTTPHeader("X-Registry-Auth", $0)] } ?? []
+        guard
+            let call = try? await open(
+                "GET",
+                "/distribution/\(Self.escapePath(name))/json",
+                headers: headers,
+                timeoutMilliseconds: 5_000
+            ).call
+        else { return nil }
+        defer { call.close() }
+        var lines = JSONLines(call)
+        let digest = (try? await lines.next())?["Descriptor"]?["digest"]?.stringValue ?? ""
+        return ImageBuild.digest(in: digest) == nil ? nil : digest
+    }
+
+    /// The engine's last event that has pulled or pushed a name, or loaded its image; it keeps some hundred.
+    func lastTransfer(of name: ImageName, id: String) async throws -> (isLoad: Bool, time: Int)? {
+        let filters: JSONValue = ["type": ["image"], "event": ["pull", "push", "load"]]
+        let now = Int(Date.now.timeIntervalSince1970 * 1_000)
+        let until = "\(now / 1_000).\("\(1_000 + now % 1_000)".dropFirst())"
+        let call = try await open(
+            "GET",
+            "/events?since=1&until=\(until)&filters=" + Self.escape("\(filters)")
+        ).call
+        defer { call.close() }
+        var (lines, last) = (JSONLines(call), (isLoad: Bool, time: Int)?.none)
+        while let event = try await lines.next() {
+            let subject = event["Actor"]?["ID"]?.stringValue ?? ""
+            if subject == id || ImageName(subject).key == name.key {
+                last = (event["Action"] == "load", event["timeNano"]?.intValue ?? 0)
             }
         }
+        return last
+    }
+
+    func tag(_ id: String, as reference: String) async throws(EngineFault) {
+        let halves = reference.split(separator: ":").map { Self.escape(String($0)) }
+        _ = try await post("/images/\(id)/tag?repo=\(halves[0])&tag=\(halves[1])")
     }
 }
 

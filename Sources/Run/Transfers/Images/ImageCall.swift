@@ -1,6 +1,8 @@
-import Transfers
-import Agent
-import ClusterPort
+import JSONWire
+import Synchronization
+import LinuxSystem
+package import Agent
+package import ClusterPort
 import DockerWire
 import SwarmCore
 import Waiting
@@ -10,47 +12,32 @@ import Waiting
 ///     source                                  target
 ///     Order -> the build's layers             Order with the layers -> how many it has
 ///     that number -> archive without them     archive -> true
-struct ImageCall: Sendable {
+package struct ImageCall: Sendable {
     enum Order: Codable {
-        case survey(Survey)
-        case send(build: String)
-        case receive(build: String, name: String, source: String, layers: [String])
-    }
-
-    struct Survey: Codable {
-        let builds: [String]
-        let foreignNames: [String]
-        let obstacles: [String: String]
-        let awaited: [String]
-    }
-
-    struct Stock: Codable {
-        var digests: [String] = []
-        var hasLeftovers = false
+        case survey(ImageCourier.Survey)
+        case send(build: ImageBuild)
+        case receive(build: ImageBuild, name: String, source: String, layers: [String])
     }
 
     let call: IncomingCall
     let store: ImageStore
     let engine: EngineClient
 
-    static func serve(_ call: IncomingCall, on parts: RunningParts?) async throws {
-        guard let engine = parts?.agent?.engine, let store = parts?.images else {
-            throw CallFailure.refused("its container engine does not answer")
-        }
+    /// Answers one call.
+    package static func serve(
+        _ call: IncomingCall,
+        _ store: ImageStore,
+        _ engine: EngineClient
+    ) async throws {
         try await call.accept()
         let end = ImageCall(call: call, store: store, engine: engine)
         switch try await call.readMessage() as Order {
         case .survey(let survey):
             try await call.writeMessage(try await store.survey(survey, engine))
-        case .send(let build): try await end.send(try parse(build))
+        case .send(let build): try await end.send(build)
         case .receive(let build, let name, let source, let layers):
-            try await end.receive(try parse(build), named: name, from: source, layers: layers)
+            try await end.receive(build, named: name, from: source, layers: layers)
         }
-    }
-
-    private static func parse(_ text: String) throws(CallFailure) -> ImageBuild {
-        guard let build = ImageBuild(text) else { throw .refused("invalid request") }
-        return build
     }
 
     private func send(_ build: ImageBuild) async throws {
@@ -73,19 +60,22 @@ struct ImageCall: Sendable {
     {
         let tag = ImageStore.tag(of: build, named: name)
         defer { store.notes.change { $0.progress[build.digest] = nil } }
-        func show(_ text: String) { store.notes.change { $0.progress[build.digest] = text } }
-        show("copying the image from \(source)")
+        func show(_ status: BuildStatus) {
+            store.notes.change { $0.progress[build.digest] = status }
+        }
+        store.keeper.withLock { $0.hold(build, at: Clock.now()) }
+        show(.copying(source: source, bytes: 0))
         let base = try await store.base(for: layers, engine)
         try await call.writeMessage(base.count)
         do {
             try await engine.load { write in
                 let own = try await pass(write) {
-                    show("copying the image from \(source): \($0 >> 20) MiB")
+                    show(.copying(source: source, bytes: $0))
                 }
                 guard own.digest == build.digest else {
                     throw CallFailure.refused("the image that arrived is another one")
                 }
-                show("unpacking the image")
+                show(.unpacking)
                 try await write(try await complete(own, on: base, tag: tag, write))
             }
             guard try await engine.image(tag)?.layers == layers else {
@@ -108,11 +98,20 @@ struct ImageCall: Sendable {
         async throws -> ImageArchive.Contents
     {
         var (archive, bytes) = (ImageArchive(.number("new")), 0)
+        let root = try await engine.get("/info")["DockerRootDir"]?.stringValue ?? "/"
+        // The engine stores the archive and then unpacks it, and no source may fill the disk.
+        let limit =
+            ((try? DiskSpace(of: engine.settings.root.ownPath(of: root)).usable) ?? 64 << 30) / 2
         var next = ContinuousClock.now + .seconds(1)
         while let part = try await call.read() {
             let passed = try archive.read(part)
             if !passed.isEmpty { try await write(passed) }
             bytes += part.count
+            guard bytes <= limit else {
+                throw CallFailure.refused(
+                    "no space left: the image has more than \(limit >> 20) MiB, which is half of the free space"
+                )
+            }
             if .now < next { continue }
             next = .now + .seconds(1)
             progress(bytes)

@@ -21,18 +21,21 @@ package struct ImageSource: Sendable {
         known: ([String]) async throws -> Int,
         to write: ([UInt8]) async throws -> Void
     ) async throws {
-        guard let id = try await store.find(build, engine), let image = try await engine.image(id)
+        guard let id = try await store.find(build, engine), let whole = try await engine.image(id),
+            case let variant = whole.variants.first(where: { $0 == build.architecture }),
+            let image = try await engine.image(id, variant: variant)
         else { throw CallFailure.refused("it does not have the image any more") }
         let count = max(0, try await known(image.layers))
         var names = image.layers.map { ImageBuild.digest(in: $0) ?? $0 }
         if count > 0, !engine.namesLayersByDigest {
-            names = try await engine.save(id, .scan).layers.map { $0 ?? "" }
+            names = try await engine.save(id, .scan, variant: variant).layers.map { $0 ?? "" }
         }
         // A layer may occur twice.
         let leftOut = Set(names.prefix(count)).subtracting(names.dropFirst(count) + [""])
         try await engine.save(
             id,
             .filter { name in leftOut.contains { name.contains($0) } },
+            variant: variant,
             to: write
         )
         try await write(TarWriter.trailer)
