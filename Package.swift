@@ -333,7 +333,7 @@ let package = Package(
         ),
         .target(
             name: "ModelSwarm",
-            dependencies: ["Base", "DockerWire", "JSONWire", "SwarmCore"],
+            dependencies: ["Base", "DockerWire", "JSONWire", "Raft", "SwarmCore"],
             path: "Sources/Testing/ModelSwarm",
             swiftSettings: house
         ),
@@ -567,6 +567,7 @@ if !extras.isDisjoint(with: ["fuzz", "replay"]) {
             swiftSettings: house
         ),
         fuzz("APIFuzz", ["HTTPAPI", "JSONWire", "Names"]),
+        fuzz("CallFuzz", ["Base", "Node", "Raft", "SwarmCore"]),
         fuzz("ClusterStateFuzz", ["Base", "ClusterWire", "SwarmCore"]),
         fuzz("DockerFuzz", ["DockerWire", "JSONWire", "ModelSwarm", "SwarmCore"]),
         fuzz("GossipPacketFuzz", ["Gossip", "GossipWire"]),
