@@ -18,6 +18,7 @@ struct ModelEngine {
     /// Events that the daemon has not got yet.
     var events: [Work.Input] = []
     var volumes = ModelVolumes()
+    var images = ModelImages()
     /// The first broken promise.
     private(set) var problem: String?
 

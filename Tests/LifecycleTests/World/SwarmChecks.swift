@@ -153,6 +153,7 @@ extension SwarmWorld {
         var users: [IPAddress: [(task: TaskID, since: Moment)]] = [:]
         if plan.managers > 1 { lookAtManagers() }
         lookAtDepartures()
+        if plan.hasBuilds { lookAtBuilds() }
         // The rest cannot hold while the operator has two swarms or none, or with slow databases.
         if plan.hasOperators || plan.hasVolumes { return }
         lookAtKeys()
@@ -193,7 +194,7 @@ extension SwarmWorld {
     func checkTakeover(_ faults: Int) {
         // A new leader gives nodes that it has not heard yet twice the time.
         let time = 2 * SwarmChecks.takeoverMilliseconds
-        guard !plan.hasOperators, !plan.hasVolumes, faults == checks.faults,
+        guard !plan.hasOperators, !plan.hasVolumes, !plan.hasBuilds, faults == checks.faults,
             let steady = checks.steadySince,
             steady.advanced(milliseconds: time) <= now
         else { return }

@@ -105,6 +105,7 @@ final class SwarmDaemon {
     /// What the node has told managers with its last report.
     var report: (number: UInt64, statuses: [TaskStatusReport])?
     var round: Round?
+    var keeper = BuildKeeper()
     /// Whether the manager has changed since the engine was told.
     var hasNews = false
     /// Whether the operator has allowed it to delete a manager's log.

@@ -115,6 +115,7 @@ extension SwarmWorld {
         }
         checkTime(stamp.time, after: before)
         logs.histories[log]?.newest = manager.store.state
+        if plan.hasBuilds { checkBuilds(commands, from: before, to: manager.store.state) }
         checkRun(from: before, to: manager.store.state)
         if plan.hasOperators { return results }
         if state.rulesVersion != before.rulesVersion { checkRules() }
@@ -147,7 +148,7 @@ extension SwarmWorld {
         let isLeading = manager.leader != nil
         let leader = manager.member?.raft.leader
         tell(.applied(state, changes, isLeading: isLeading, leader: leader), manager)
-        if plan.hasVolumes { reportToTransfers(manager) }
+        if plan.hasVolumes || plan.hasBuilds { reportToTransfers(manager) }
     }
 
     /// Does what a manager's engines ask for.

@@ -18,6 +18,8 @@ struct SwarmPlan: Hashable, Sendable {
     var hasFullDisks = false
     /// Whether an operator does every `VolumeOperation` at random; it needs several managers.
     var hasVolumes = false
+    /// The same for every `BuildOperation`.
+    var hasBuilds = false
     var defect: SwarmDefect?
     var seed: UInt64 = 1
 
@@ -69,4 +71,10 @@ enum SwarmDefect {
     case uncheckedCopy
     /// A move does not ask whether its source has changed after the copy.
     case unconfirmedSource
+    /// A deploy does not tag the manager's build.
+    case unheldBuild
+    /// `--force` takes any build.
+    case editAsDeploy
+    /// The choice of an image ignores what the service has.
+    case unrecordedOrigin
 }

@@ -136,6 +136,7 @@ extension SwarmWorld {
         case .look:
             var facts = NodeFacts(machine: machine.version.description(of: machine.name))
             facts.whole = facts.machine
+            facts.whole?.lostImages = machine.engine.images.losses
             facts.addresses = machine.addresses
             if machine.disk.isFull { facts.problem = "its disk is full" }
             daemon.engine.handle(.node(.facts(facts)), at: now)
@@ -221,7 +222,8 @@ extension SwarmWorld {
         // The engine may carry out what a stopped agent had asked for.
         guard machine.hasPower, isCurrent || generator.isLucky(percent: 50) else { return }
         let end =
-            checkVolumes(before: step) ?? machine.engine.perform(step.step, step.id.task, step.task)
+            checkVolumes(before: step) ?? checkBuild(before: step)
+            ?? machine.engine.perform(step.step, step.id.task, step.task)
         if let problem = machine.engine.problem { fail("\(machine.name): \(problem)") }
         if isCurrent { feed(.node(.work(.ended(step.id, end))), to: step.machine) }
         if case .start = step.step, let task = step.task { didStart(task, on: step.machine) }

@@ -21,6 +21,7 @@ struct SwarmExtras {
     var lastRun = Moment.zero
     var quietSince = Moment.zero
     var data = SwarmData()
+    var builds = SwarmBuilds()
 
     /// Gives a spec the labels that fit its name and its ports.
     func label(_ spec: inout ServiceSpec) {
@@ -40,7 +41,8 @@ extension SwarmWorld {
         extras.hasSchedule = generator.isLucky(percent: 50)
         extras.hasOrder = generator.isLucky(percent: 50)
         extras.hasLimits = generator.isLucky(percent: 50)
-        extras.hasMixedVersions = generator.isLucky(percent: 40) && !plan.hasVolumes
+        extras.hasMixedVersions =
+            generator.isLucky(percent: 40) && !plan.hasVolumes && !plan.hasBuilds
         if extras.hasMixedVersions { mixVersions() }
     }
 

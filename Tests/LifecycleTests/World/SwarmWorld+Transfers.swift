@@ -17,10 +17,12 @@ final class SwarmMove {
 /// The engines of `Run/Transfers` on one manager, which end with its daemon.
 final class SwarmTransfers {
     var surveyor: VolumeSurveyor?
+    var courier: ImageCourier?
     var moves: [SwarmMove] = []
 
     var nextWake: Moment {
-        ([surveyor?.nextWake?.moment] + moves.map(\.mover.nextWake?.moment)).compactMap(\.self)
+        ([surveyor?.nextWake?.moment, courier?.nextWake?.moment]
+            + moves.map(\.mover.nextWake?.moment)).compactMap(\.self)
             .min() ?? .distantFuture
     }
 }
@@ -30,6 +32,9 @@ extension SwarmWorld {
     func reportToTransfers(_ manager: SwarmManager) {
         let transfers = manager.transfers
         transfers.surveyor = manager.leader == nil ? nil : transfers.surveyor ?? VolumeSurveyor()
+        transfers.courier =
+            manager.leader == nil || !plan.hasBuilds ? nil : transfers.courier ?? ImageCourier()
+        transfers.courier?.handle(.state(manager.store.state), at: now)
         transfers.surveyor?.handle(.state(manager.store.state), at: now)
         for move in transfers.moves { move.mover.handle(.state(manager.store.state), at: now) }
         runTransfers(manager)
@@ -37,6 +42,13 @@ extension SwarmWorld {
 
     func runTransfers(_ manager: SwarmManager) {
         let transfers = manager.transfers
+        transfers.courier?.wakeIfDue(at: now)
+        while let output = transfers.courier?.next() {
+            perform(output, by: manager) { [unowned self] input in
+                transfers.courier?.handle(input, at: now)
+                runTransfers(manager)
+            }
+        }
         transfers.surveyor?.wakeIfDue(at: now)
         while let output = transfers.surveyor?.next() {
             perform(output, manager) { [unowned self] input in

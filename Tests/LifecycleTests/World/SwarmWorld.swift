@@ -103,6 +103,7 @@ final class SwarmWorld {
         schedule(.fault, at: now)
         if plan.hasOperators { operate() }
         if plan.hasVolumes { operateVolumes() }
+        if plan.hasBuilds { operateBuilds() }
         if plan.hasFullDisks { fillDisks() }
         advance(milliseconds: plan.seconds * 1_000)
         recover()
@@ -134,6 +135,7 @@ final class SwarmWorld {
         }
         restoreManager()
         finishUpgrade()
+        if plan.hasBuilds { finishBuilds() }
         extras.quietSince = now
         for _ in 0..<Self.recoverySeconds where violation == nil {
             advance(milliseconds: 1_000)

@@ -1,0 +1,35 @@
+import Seeds
+import Testing
+
+@Suite("Simulated swarms with local builds")
+struct BuildTests {
+    private func world(_ seed: UInt64, defect: SwarmDefect? = nil) -> SwarmWorld {
+        var plan = SwarmPlan()
+        (plan.seed, plan.managers, plan.hasBuilds, plan.defect) = (seed, 3, true, defect)
+        (plan.replicas, plan.faultMilliseconds) = (1, 12_000)
+        return SwarmWorld(plan)
+    }
+
+    @Test("a service runs the build that was deployed, and that build stays")
+    func seeds() {
+        let figures = SwarmWorld.run(Seeds.of(1...30, atLeast: 6).map { world($0) })
+        for name in ["copies", "older builds", "lost builds"] {
+            #expect(figures[name] ?? 0 > 0, "\(name)")
+        }
+    }
+
+    @Test(
+        "seeds find a planted mistake",
+        arguments: [
+            (SwarmDefect.unheldBuild, "no machine has"), (.editAsDeploy, "by accident"),
+            (.unrecordedOrigin, "failed question"),
+        ]
+    )
+    func planted(defect: SwarmDefect, text: String) {
+        let found = (1...30).lazy.map { world($0, defect: defect) }.contains { world in
+            world.run()
+            return world.violation?.contains(text) == true
+        }
+        #expect(found)
+    }
+}
