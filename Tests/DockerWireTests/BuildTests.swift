@@ -28,6 +28,7 @@ struct BuildTests {
 
     private func deployed(_ body: JSONValue? = nil) throws -> ModelSwarm {
         var swarm = try ModelSwarm.current()
+        try swarm.raiseRules()
         swarm.node.image = .local(try testBuild("1"))
         #expect(
             try swarm.deploy(body ?? web).contains("using the local build 111111111111 of myapp")
@@ -114,7 +115,7 @@ struct BuildTests {
         )
         #expect(try swarm.deploy(serviceBody("other", image: "myapp:2")) == "null")
         swarm.node.image = .pulled
-        #expect(try swarm.deploy(web) == "null")
+        #expect(try swarm.deploy(web).contains("no longer local"))
         #expect(swarm.state.service(named: "web")?.spec.task.container?.build == nil)
     }
 
@@ -124,7 +125,7 @@ struct BuildTests {
         swarm.node.image = .pulled
         let proxy = serviceBody("proxy", image: "nginx:1", container: Self.stack)
         try swarm.deploy(proxy)
-        swarm.node.image = .unknown
+        swarm.node.image = ManagerImage(.silent)
         #expect(try swarm.deploy(serviceBody("new", image: "other")).contains("try again"))
         #expect(swarm.state.service(named: "new") == nil)
         #expect(try swarm.deploy(web).contains("try again"))
@@ -146,12 +147,12 @@ struct BuildTests {
         }
         #expect(try swarm.deploy(body("local")).contains("this manager has no image myapp:1"))
         #expect(try swarm.deploy(body("push")).contains("neither local nor pull"))
-        swarm.node.image = .other
+        swarm.node.image = ManagerImage(.unknown)
         #expect(try swarm.deploy(body(nil)).contains("another image than the registry's"))
         swarm.node.image = .local(try testBuild("1"))
         try swarm.deploy(body("local"))
         #expect(swarm.state.service(named: "web")?.spec.task.container?.image == "myapp:1")
-        #expect(try swarm.deploy(body("pull")) == "null")
+        #expect(try swarm.deploy(body("pull")).contains("no longer local"))
         #expect(swarm.state.service(named: "web")?.spec.task.container?.build == nil)
     }
 
@@ -206,13 +207,101 @@ struct BuildTests {
         swarm.node.image = .local(new)
         try swarm.deploy(body)
         for name in ["a", "b", "c"] {
-            try swarm.describe(name) { $0[note: new] = "the disk is full" }
+            try swarm.describe(name) { $0[note: new] = .told("the disk is full") }
         }
         try swarm.run(seconds: 60)
         #expect(swarm.live("web").count { $0.observed == .running } == 3)
         #expect(try "\(swarm.send("GET", "/tasks").json ?? .null)".contains(": the disk is full"))
-        for name in ["a", "b", "c"] { try swarm.describe(name) { $0[note: new] = "present" } }
+        for name in ["a", "b", "c"] { try swarm.describe(name) { $0[note: new] = .present } }
         try swarm.run(seconds: 60)
         #expect(builds(swarm) == [new])
+    }
+
+    @Test(
+        "an edit takes a newer build, but none that is older or was rolled back",
+        arguments: ["0", "2", "3"] as [Character]
+    )
+    func accidents(digit: Character) throws {
+        var swarm = try deployed()
+        swarm.node.image = .local(try testBuild("2"))
+        try swarm.deploy(web)
+        try swarm.deploy(web, query: "&rollback=previous")
+        try edit(&swarm) { $0["Labels"] = ["team": "shop"] }
+        swarm.node.image = .local(try testBuild(digit))
+        var spec = try #require(swarm.send("GET", "/services/web").json?["Spec"])
+        spec["TaskTemplate"]?["ForceUpdate"] = 1
+        let answer = try swarm.deploy(spec, query: "&registryAuthFrom=spec")
+        try swarm.run(seconds: 30)
+        #expect(builds(swarm) == [try testBuild(digit == "3" ? "3" : "1")])
+        #expect(answer.contains("docker service update --image myapp:latest web") == (digit != "3"))
+        #expect(try swarm.deploy(web).contains("if you did not mean it") == (digit != "3"))
+        try swarm.run(seconds: 30)
+        #expect(builds(swarm) == [try testBuild(digit)])
+    }
+
+    @Test(
+        "a deploy that could not ask the registry changes no pulled service",
+        arguments: [ManagerImage.Origin.missing, .silent, .registry, .traced, .unknown]
+    )
+    func registryDown(origin: ManagerImage.Origin) throws {
+        var swarm = try ModelSwarm.current()
+        try swarm.deploy(
+            serviceBody(
+                "web",
+                image: "myapp:latest@sha256:" + String(repeating: "9", count: 64),
+                container: Self.stack
+            )
+        )
+        let before = swarm.state.service(named: "web")?.spec
+        swarm.node.image = .local(try testBuild("1"), origin)
+        #expect(try swarm.deploy(web).contains("keeps its digest"))
+        #expect(swarm.state.service(named: "web")?.spec == before)
+    }
+
+    @Test(
+        "a name stays local after its service is removed, also at a manager that has pulled it earlier",
+        arguments: [false, true]
+    )
+    func removed(hasPulled: Bool) throws {
+        var swarm = try deployed()
+        _ = try swarm.send("DELETE", "/services/web")
+        try swarm.run(seconds: 30)
+        swarm.node.image = hasPulled ? .local(try testBuild("0"), .registry) : nil
+        #expect(try swarm.deploy(web).contains("keeping its local build 111111111111"))
+    }
+
+    @Test("a build runs on each node that runs one of its architectures")
+    func architectures() throws {
+        var swarm = try ModelSwarm.current()
+        try swarm.describe("a") { $0.architectures = ["amd64", "386"] }
+        try swarm.describe("b") { $0.platform?.architecture = "aarch64" }
+        swarm.node.image = ManagerImage(
+            .built,
+            [try testBuild("1", architecture: "386"), try testBuild("2", architecture: "arm64")]
+        )
+        try swarm.deploy(serviceBody("web", mode: ["Global": [:]]))
+        try swarm.run(seconds: 5)
+        let nodes = swarm.live("web").filter { $0.observed == .running }.map(\.node)
+        #expect(Set(nodes) == [try swarm.id("a"), try swarm.id("b")])
+    }
+
+    @Test("the plan of a rollback to a lost build says so, and stops no task")
+    func lost() throws {
+        var swarm = try deployed()
+        swarm.node.image = .local(try testBuild("2"))
+        try swarm.deploy(web)
+        try swarm.run(seconds: 30)
+        _ = try swarm.propose([.setLostBuilds([try testBuild("1").digest])])
+        let (before, service) = (swarm.state, try #require(swarm.state.service(named: "web")))
+        #expect(before.buildProblems.first?.hasPrefix("web cannot be rolled back") == true)
+        var store = ClusterStore(before)
+        _ = try store.apply(
+            .rollBackService(service.id, service.meta.version),
+            at: Stamp(version: Version(before.applied.raw + 1), time: service.meta.updatedAt)
+        )
+        let plan = PlanReport(before: before, after: store.state, at: service.meta.updatedAt).json(
+            refused: [])
+        #expect("\(plan["unplaced"] ?? .null)".contains("no reachable node has the build"))
+        #expect(plan["restarted"] == [] && plan["stopped"] == [])
     }
 }

@@ -12,7 +12,7 @@ struct CallFormatTests {
     private let types: [Substring: any Codable.Type] = [
         "move-request": MoveEnd.Request.self, "move-reply": MoveEnd.Reply.self,
         "volume-survey": VolumeSurveyor.Survey.self, "volume-sighting": VolumeSighting.self,
-        "image-order": ImageCall.Order.self, "image-stock": ImageCall.Stock.self,
+        "image-order": ImageCall.Order.self, "image-stock": ImageCourier.Stock.self,
         "task-head": TaskCall.Head.self, "question": LocalResolvers.Question.self,
         "explained": LocalResolvers.Explained.self, "doctor-ready": NodeExaminer.Ready.self,
         "doctor-order": NodeExaminer.Order.self, "examination": Examination.self,

@@ -5,6 +5,7 @@ package import DockerWire
 import FoundationEssentials
 package import JSONWire
 package import SwarmCore
+import Raft
 import Testing
 
 /// A body for `POST /services/create` with additions to its template and container.
@@ -41,12 +42,36 @@ package func testBuild(_ digit: Character, architecture: String = "amd64") throw
     try #require(ImageBuild("sha256:\(String(repeating: digit, count: 64)) \(architecture) 0"))
 }
 
+extension ManagerImage {
+    /// An image that was pulled after all builds were made.
+    package static let pulled = ManagerImage(.registry, created: Timestamp(nanoseconds: .max))
+
+    /// An image of `testBuild`; a higher digit is a later build.
+    package static func local(_ build: ImageBuild, _ origin: Origin = .built) -> ManagerImage {
+        ManagerImage(
+            origin,
+            [build],
+            created: Timestamp(nanoseconds: Int64(build.digest.utf8.first ?? 0))
+        )
+    }
+}
+
 extension ModelSwarm {
     /// A swarm whose nodes have this version.
     package static func current(_ names: [String] = ["a", "b", "c"]) throws -> ModelSwarm {
         var swarm = try testSwarm(nodes: names)
         for name in names { try swarm.describe(name) { $0.level = .current } }
         return swarm
+    }
+
+    /// Lets the swarm go by the newest rules.
+    package mutating func raiseRules() throws {
+        _ = try propose([
+            .setManager(
+                try #require(node.id),
+                ManagerStatus(raftID: RaftID(1), address: "10.77.0.1:2377")
+            ), .raiseRules(.newest),
+        ])
     }
 
     /// The id of the node with this name.

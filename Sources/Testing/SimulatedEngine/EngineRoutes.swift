@@ -112,7 +112,7 @@ extension EngineState {
         case ("GET", "events", 1): return .events(labels: request.filter("label"))
         case (_, "exec", 3): return exec(request)
         case (_, "volumes", _): return volume(request)
-        case (_, "images", _): return image(request)
+        case (_, "images", _): return builds.answer(request) ?? image(request)
         case ("GET", "containers", 2) where request.path[1] == "json": return list(request)
         case ("POST", "containers", 2) where request.path[1] == "create": return create(request)
         case (_, "containers", 2...): return container(request)
@@ -206,6 +206,7 @@ extension EngineState {
     /// The engine completes a name without a tag.
     private func has(_ image: String) -> Bool {
         images.contains(image) || images.contains(image + ":latest")
+            || builds.place(of: image) != nil
     }
 
     private mutating func image(_ request: EngineRequest) -> EngineAnswer {

@@ -71,6 +71,7 @@ package struct EngineState {
     package var apiVersion = "1.41"
     /// Where it keeps volumes; it has none while this is empty.
     package var volumeFolder = ""
+    package var builds = EngineBuilds()
     var sessions = EngineSessions()
     /// The version of a podman, whose refusals the engine then has.
     package var podman: String?

@@ -12,6 +12,7 @@ private struct CourierWorld: ~Copyable {
     var now = Moment.zero
     var stocks: [NodeID: Set<String>] = [:]
     var obstacles: [NodeID: [String]] = [:]
+    var keepers: [NodeID: BuildKeeper] = [:]
     var surveyCount = 0
     var copies: [ImageCourier.Copy] = []
     /// Why a copy fails; nil lets it succeed.
@@ -39,6 +40,10 @@ private struct CourierWorld: ~Copyable {
         )
     }
 
+    mutating func promote(_ name: String) throws {
+        _ = try swarm.propose([.setNodeRole(swarm.id(name), .manager)])
+    }
+
     mutating func run(seconds: UInt64) {
         let end = now.advanced(milliseconds: seconds * 1_000)
         courier.handle(.state(swarm.state), at: now)
@@ -55,8 +60,15 @@ private struct CourierWorld: ~Copyable {
         switch output {
         case .survey(let node, let survey):
             surveyCount += 1
-            stocks[node] = stocks[node, default: []].intersection(survey.builds.map(\.digest))
-            obstacles[node] = Array(survey.obstacles.values)
+            let held = stocks[node, default: []].map {
+                BuildKeeper.Held(digest: $0, name: "bb", created: 0)
+            }
+            stocks[node]?.subtract(
+                keepers[node, default: BuildKeeper()].expired(among: held, survey, at: now).map(
+                    \.digest
+                )
+            )
+            obstacles[node] = survey.obstacles.values.map(\.description)
             courier.handle(
                 .surveyed(node, .init(digests: stocks[node] ?? [], hasLeftovers: false)),
                 at: now
@@ -67,8 +79,9 @@ private struct CourierWorld: ~Copyable {
             let cause =
                 stocks[copy.source]?.contains(copy.build.digest) == true ? failure(copy) : "gone"
             if cause == nil { stocks[copy.target, default: []].insert(copy.build.digest) }
-            courier.handle(.copied(copy, failure: cause), at: now)
-        case .cancel(let copy): courier.handle(.copied(copy, failure: "cancelled"), at: now)
+            courier.handle(.copied(copy, failure: cause.map { .refused($0) }), at: now)
+        case .cancel(let copy): courier.handle(.copied(copy, failure: .cancelled), at: now)
+        case .record: break
         }
     }
 
@@ -101,6 +114,9 @@ struct CourierTests {
     func spare() throws {
         var world = try CourierWorld()
         try world.deploy("1", on: "a")
+        world.run(seconds: 120)
+        #expect(world.copies == [], "no other node may run it")
+        try world.promote("b")
         world.run(seconds: 3)
         #expect(try world.holders("1") == 2)
         world.stocks[try world.swarm.id("a")] = []
@@ -112,6 +128,7 @@ struct CourierTests {
     func retries() throws {
         var world = try CourierWorld()
         let target = try world.swarm.id("b")
+        try world.promote("c")
         world.failure = { $0.target == target ? "no space left" : nil }
         try world.deploy("1", on: "b")
         world.run(seconds: 300)
@@ -128,6 +145,7 @@ struct CourierTests {
         var world = try CourierWorld()
         let target = try world.swarm.id("b")
         world.hanging = target
+        try world.promote("c")
         try world.deploy("1", on: "b")
         for _ in 1...20 {
             world.run(seconds: 299)
@@ -159,15 +177,20 @@ struct CourierTests {
         #expect(try world.holders("1") == 2)
     }
 
-    @Test("the builds of the current and the previous spec stay, and older ones go")
+    @Test("the builds of the current and the previous spec stay, and three older ones for a day")
     func cleanUp() throws {
         var world = try CourierWorld()
-        for digit in "123" {
+        for digit in "123456" {
             try world.deploy(digit, on: nil)
             world.run(seconds: 5)
             try world.swarm.run(seconds: 60)
             world.run(seconds: 5)
         }
-        #expect(try world.holders("1") == 0 && world.holders("2") >= 2 && world.holders("3") >= 2)
+        let builder = try world.swarm.id("a")
+        #expect(world.stocks[builder]?.compactMap(\.first).sorted() == Array("23456"))
+        world.run(seconds: 86_000)
+        #expect(world.stocks[builder]?.count == 5)
+        world.run(seconds: 500)
+        #expect(try world.holders("4") == 0 && world.holders("5") >= 2 && world.holders("6") >= 2)
     }
 }
