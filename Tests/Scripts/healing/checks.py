@@ -36,11 +36,12 @@ def everything(lab: Lab, user: User) -> None:
     tasks = [task for task in tasks if task.get("ServiceID") in services]
     pids = slots(lab, services, tasks, jobs)
     kinds = [services[task["ServiceID"]]["Spec"]["Name"] for task in tasks]
-    names(services, [task for task, kind in zip(tasks, kinds) if kind not in ("wide", "ledger")], pids)
+    names(services, [task for task, kind in zip(tasks, kinds) if kind not in ("wide", "ledger", "release")], pids)
     streams(manager, user)
     for sender in user.senders if "vault_echo" in kinds else []:
         sender.check()
     standalone(lab)
+    user.releases.check(manager)
     user.ledger.check(manager)
     for machine in lab.machines:
         ports(lab, machine, services, tasks)

@@ -7,6 +7,7 @@ from typing import Any
 
 from ledger import Ledger
 from machines import SERVER, Failure, Lab, Machine
+from releases import Releases
 from traffic import Talker, create_teller
 
 ECHO = (
@@ -56,6 +57,7 @@ class User:
         # The last machine changes its role, and leaves and joins.
         self.managers, self.extra = lab.machines[:-1], lab.machines[-1]
         self.count = 0
+        self.releases = Releases(self.managers[0])
         self.ledger = Ledger(self.managers[0])
         self.acknowledged: set[str] = set()
         self.removed: set[str] = set()
@@ -90,7 +92,7 @@ class User:
         def docker(*words: object, on: Machine = manager, given: str = "") -> bool:
             return bool(on.docker(*words, check=False, timeout=15, given=given).returncode == 0)
 
-        match dice.randrange(16):
+        match dice.randrange(18):
             case 0 | 1 | 2:
                 self.deploy(manager, name)
             case 3:
@@ -115,6 +117,8 @@ class User:
                 docker("node", dice.choice(["promote", "demote"]), self.extra.name)
             case 13 | 14:
                 self.ledger.move(manager, dice)
+            case 15 | 16:
+                self.releases.deploy(manager)
             case _:
                 self.leave_or_join(manager)
         self.ledger.write(manager, f"row-{self.count}")

@@ -9,10 +9,6 @@ timeout 20m docker-registry serve "$work/registry.yml" &> "$work/registry.log" &
 registry=$!
 trap 'kill "$registry"; stop_nodes' EXIT
 
-check "the swarm is created" on 2 swarm init --advertise-addr 192.0.2.2
-for n in 1 3; do check "node$n joins" on "$n" swarm join --token "$(on 2 swarm join-token -q manager)" 192.0.2.2:2377; done
-eventually "all are managers" prints '^3$' sh -c 'docker node ls | grep -cE "Ready +Active +(Leader|Reachable)"'
-
 mkdir "$work/app"
 head -c 8M /dev/urandom > "$work/app/large"
 printf 'FROM box:1\nCOPY large /\nCOPY v /www/\n' > "$work/app/Dockerfile"
@@ -35,8 +31,67 @@ ship() {
 answer() { local n; for n in ${2:-1 2 3}; do prints "^$1\$" get "192.0.2.$n:8080/v" || return; done; }
 tasks() { docker service ps -q -f desired-state=running shop_web | sort; }
 copies() { on "$1" image ls --format '{{.Repository}}:{{.Tag}}' | grep '^waggle.invalid/' || true; }
-has_copies() { [ "$(copies "$1" | wc -l)" -eq "$2" ]; }
+has_copies() { [ "$(copies "$1" | grep -c myapp)" -eq "$2" ]; }
 received() { at "$1" cat /proc/net/dev | awk '/eth0/ { print $2 }'; }
+
+# A deployed build outlasts all that could remove it: endure BUILDER NODES.
+endure() {
+    local n task
+    build "$1" kept "good$1"
+    check "it is deployed" on "$1" service create -d --no-resolve-image --name kept --stop-signal KILL -p 8082:80 \
+        --restart-delay 100ms --update-failure-action rollback kept /bin/busybox sh -c 'grep good /www/v && httpd -f -h /www'
+    build "$1" kept "exits$1"
+    # podman 4.3 itself refuses this prune.
+    for n in ${2% 3}; do
+        # The next builds need the base image.
+        on "$n" create --name base box:1 true > /dev/null
+        check "node$n prunes" on "$n" image prune -af
+        on "$n" rm base > /dev/null
+    done
+    check "the build that no service has is gone" not on "$1" image inspect kept
+    eventually "the deployed one serves" prints "good$1" get "192.0.2.$1:8082/v"
+    task=$(on "$1" service ps -q kept)
+    for n in $2; do on "$n" kill "kept.1.$(on "$1" inspect -f '{{.ID}}' "$task")" &> /dev/null || true; done
+    eventually "its task is killed" prints 137 on "$1" service ps --no-trunc kept
+    eventually "the next task serves" prints "good$1" get "192.0.2.$1:8082/v"
+    build "$1" kept "exits$1"
+    check "a build that exits is deployed" on "$1" service update -d --no-resolve-image --image kept kept
+    eventually "it is rolled back" prints rollback_completed on "$1" service inspect kept
+    check "an edit does not bring it back" prints 'a rolled-back build' \
+        told on "$1" service update -d --no-resolve-image --env-add A=1 kept
+    eventually "the update ends" prints '"completed"' on "$1" service inspect kept
+    eventually "the first build serves" prints "good$1" get "192.0.2.$1:8082/v"
+    check "the service is removed" on "$1" service rm kept
+}
+told() { "$@" 2>&1; }
+
+for n in 1 2; do
+    check "node$n is a swarm" on "$n" swarm init --advertise-addr "192.0.2.$n"
+    endure "$n" "$n"
+done
+check "node1 leaves its own" on 1 swarm leave --force
+for n in 1 3; do check "node$n joins" on "$n" swarm join --token "$(on 2 swarm join-token -q manager)" 192.0.2.2:2377; done
+eventually "all are managers" prints '^3$' sh -c 'docker node ls | grep -cE "Ready +Active +(Leader|Reachable)"'
+
+for n in 1 2; do endure "$n" '1 2 3'; done
+
+# The nodes' own architecture is not among those of this build.
+printf 'FROM scratch\nCOPY busybox /\n' > "$work/app/Foreign"
+cp /bin/busybox "$work/app"
+check "node2 builds for two platforms" on 2 build -q -t foreign --platform linux/arm64,linux/386 -f "$work/app/Foreign" "$work/app"
+check "a node runs the one that it can" on 2 service create -q --no-resolve-image --name foreign --update-monitor 100ms \
+    --stop-signal KILL --constraint node.hostname==node1 foreign /busybox sleep 999
+check "the service has no task" docker service scale -d foreign=0
+remove_foreign() {
+    local n
+    for n in 1 2 3; do
+        docker -H "unix://$work/$n/engine/engine.sock" image ls | awk '/foreign/ { print $1 ":" $2 }' |
+            xargs -r docker -H "unix://$work/$n/engine/engine.sock" image rm -f
+    done
+    prints 'foreign cannot start a task' told docker info
+}
+eventually "a build that is removed at all engines is a problem" remove_foreign
+check "the service is removed" docker service rm foreign
 
 for builder in 1 2 3; do
     build "$builder" myapp "first$builder"
@@ -58,8 +113,8 @@ done
 docker image rm -f myapp > /dev/null
 check "a manager without the image keeps the build" prints 'keeping its local build' ship 1 myapp
 check "and the tasks" test "$before" = "$(tasks)"
-eventually "copies that no spec uses are removed" has_copies 1 1
-eventually "also from containerd's store" has_copies 2 1
+eventually "of the builds that no spec uses, three stay" has_copies 1 4
+eventually "also in containerd's store" has_copies 2 4
 check "the builder keeps its own image" on 2 image inspect myapp
 
 # Images that were pushed, retagged and loaded.
@@ -67,7 +122,11 @@ for n in 1 2 3; do
     pushed=192.0.2.254:5000/app$n:1
     build "$n" "$pushed" "pushed$n"
     check "node$n pushes" on "$n" push "$pushed"
-    check "a pushed image is no local build" not prints 'local build' ship "$n" "$pushed" --resolve-image never
+    if [ "$n" = 3 ]; then
+        check "podman does not know that" prints 'does not know whether' ship 3 "$pushed" --resolve-image never
+    else
+        check "a pushed image is no local build" not prints 'local build' ship "$n" "$pushed" --resolve-image never
+    fi
     eventually "nodes pull it" answer "pushed$n"
     on "$n" tag "$pushed" "retagged$n"
     check "under another name it is local" prints 'using the local build' ship "$n" "retagged$n"
@@ -81,6 +140,15 @@ pushed=192.0.2.254:5000/app1:1
 build 1 "$pushed" unpushed
 check "a rebuilt image that was not pushed gets a warning" prints 'another image than the registry' ship 1 "$pushed"
 eventually "and the tasks get the registry's" answer pushed1
+check "node2 has pulled that image" on 2 pull -q "$pushed"
+check "a newer one is pushed" on 1 push "$pushed"
+check "and deployed" ship 2 "$pushed"
+eventually "the tasks get it" answer unpushed
+before=$(tasks)
+check "the registry is cut off from node2" at 2 ip route add unreachable 192.0.2.254
+check "an unchanged deploy keeps the digest" prints 'keeps its digest' ship 2 "$pushed"
+at 2 ip route delete unreachable 192.0.2.254
+check "and the tasks" test "$before" = "$(tasks)"
 LABEL=waggle.image=local check "the label chooses the local one" ship 1 "$pushed"
 eventually "which then runs" answer unpushed
 

@@ -103,8 +103,8 @@ check "the job's volume has gone along" prints '^new$' cat "$work/1/engine/data/
 check "the services stop" docker service scale -d db=0
 check "the job is removed" docker service rm dump
 for n in 1 2; do eventually "node$n has no container" not prints . on "$n" ps -aq; done
-check "a prune keeps the data" prints 'kept data,' docker volume prune -f
-check "but not the source of a move" prints '^data$' on 2 volume prune -f
+check "a prune keeps the data" prints 'kept data,' docker volume prune -af
+check "but not the source of a move" prints '^data$' on 2 volume prune -af
 check "the volume is removed on purpose" docker volume rm data
 check "the service starts" docker service scale -d db=1
 eventually "its task waits" prints 'waggle volume accept db.1' docker service ps --no-trunc db
