@@ -50,6 +50,7 @@ enum SessionSamples {
         welcome.addressPools = [CIDR("10.0.0.0/8"), CIDR("192.168.0.0/16")].compactMap { $0 }
         welcome.root = Array("root".utf8)
         welcome.wantsRenewal = true
+        welcome.volumes = ["data"]
         welcome.level = .current
         let task = try #require(TaskID("task1"))
         return [
@@ -124,6 +125,9 @@ enum SessionSamples {
             let address = try #require(InterfaceAddress("10.0.1.\(slot)/24"))
             task.attachments = [TaskAttachment(network: network, addresses: [address])]
             task.genericResources = [.named(kind: "gpu", value: "a")]
+            task.volumes = [
+                VolumeClaim("data", VolumeMark(.earlier, data: 7, generation: 1), .marked)
+            ]
             change.tasks.append(task)
         }
         change.removed = [try #require(TaskID("task3"))]

@@ -35,6 +35,10 @@ struct FormatFields {
         visitor.visit(AllocationMemory.self)
         visitor.visit(RecentRequests.Entry.self)
         visitor.visit(Home.self)
+        visitor.visit(BuildTable.self)
+        visitor.visit(VolumeRecord.self)
+        visitor.visit(VolumeUse.self)
+        visitor.visit(VolumeTable.Common.self)
         visitor.visit(SnapshotEnd.self)
         return visitor.fields
     }

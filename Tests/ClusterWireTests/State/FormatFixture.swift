@@ -55,16 +55,17 @@ enum FormatFixture {
         let names = [
             1: "SnapshotHeader", 2: "Cluster", 3: "Network", 4: "Secret", 5: "Config",
             6: "Service", 7: "Node", 8: "TaskTemplate", 9: "TaskRecord", 10: "AllocationMemory",
-            11: "RecentRequests.Entry", 12: "SnapshotEnd", 13: "Home",
+            11: "RecentRequests.Entry", 12: "SnapshotEnd", 13: "Home", 14: "VolumeRecord",
+            15: "VolumeUse", 16: "VolumeTable.Common", 17: "BuildTable",
         ]
         return format.used(
-            in: try (snapshot() + snapshot(rules: 2) + snapshot(rules: 3))[...],
+            in: try (1...4).flatMap(snapshot)[...],
             names: names
         )
     }
 
-    static func write(_ story: ImportStory) throws {
-        let folder = folder.appending(path: "3")
+    static func write(_ story: VolumeStory) throws {
+        let folder = folder.appending(path: "4")
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
         try Data(story.snapshot).write(to: folder.appending(path: "snapshot.bin"))
         let lines = story.entries.map { entry in
@@ -76,7 +77,7 @@ enum FormatFixture {
     }
 
     private static func write(_ text: String, _ name: String) throws {
-        try Data(text.utf8).write(to: folder.appending(path: "3/\(name)"))
+        try Data(text.utf8).write(to: folder.appending(path: "4/\(name)"))
     }
 
     /// What a reader can check, and a digest of all bytes.
@@ -112,6 +113,9 @@ enum FormatFixture {
         for home in state.homes.all {
             let places = ([home.place] + home.others).map { "\($0.kind) on \($0.hostname)" }
             lines.append("home \(state.name(of: home.key)): \(places.joined(separator: ", "))")
+        }
+        for record in state.volumes.allRecords {
+            lines.append("volume \(record.name): \(record.mark.kind) on \(record.node)")
         }
         lines.append("secrets \(state.allSecrets.map(\.id.description).joined(separator: " "))")
         lines.append("configs \(state.allConfigs.map(\.id.description).joined(separator: " "))")

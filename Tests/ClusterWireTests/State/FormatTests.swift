@@ -7,10 +7,10 @@ import Testing
 struct FormatTests {
     @Test(
         "the state of a cluster of each format opens and continues as its first build had it",
-        arguments: [1, 2, 3]
+        arguments: [1, 2, 3, 4]
     )
     func opens(rules: Int) throws {
-        if FormatFixture.isWriting { try FormatFixture.write(try ImportStory()) }
+        if FormatFixture.isWriting { try FormatFixture.write(try VolumeStory()) }
         let bytes = try FormatFixture.snapshot(rules: rules)
         let state = try StateReader.state(of: bytes)
         #expect(AllocationAudit(of: state).findings == [])
@@ -32,7 +32,7 @@ struct FormatTests {
     @Test("entries and snapshots have the fields that their rules allow")
     func fields() throws {
         let old = Set(
-            try FormatFixture.text("fields.txt", rules: 3).split(separator: "\n").map(String.init)
+            try FormatFixture.text("fields.txt", rules: 4).split(separator: "\n").map(String.init)
         )
         let new = Set(FormatFields.ofState.lines)
         // A new field needs the next `RulesVersion`: earlier builds halt at it.
@@ -45,7 +45,7 @@ struct FormatTests {
         let format = FormatFields.ofState
         var used: Set<FormatFields.Field> = []
         var kinds: Set<UInt8> = []
-        for entry in try (1...3).flatMap(FormatFixture.entries) {
+        for entry in try (1...4).flatMap(FormatFixture.entries) {
             let commands = try CommandBatch.read(entry).commands
             let isBatch = entry.starts(with: [0x08, 0xe8, 0x07])
             used.formUnion(
@@ -86,6 +86,12 @@ struct FormatTests {
         let imported = try StateReader.state(of: FormatFixture.snapshot(rules: 3))
         walk.visit(try #require(imported.cluster?.value))
         for node in imported.allNodes { walk.visit(node) }
+        let marked = try StateReader.state(of: FormatFixture.snapshot(rules: 4))
+        for task in marked.allTasks { walk.visit(task) }
+        for record in marked.volumes.allRecords { walk.visit(record) }
+        for use in marked.volumes.allUses { walk.visit(use) }
+        walk.visit(marked.volumes.common)
+        walk.visit(marked.builds)
         walk.visit(state.ipamState.memory)
         #expect(walk.properties.count > 200)
         // A property that no object of the fixture has set might be missing in the codec.
@@ -147,11 +153,11 @@ struct FormatTests {
             try StateReader.state(of: newer)
         }
         // A whole kind of object, and newer rules.
-        #expect(throws: WireFault.field(14, offset: snapshot.count)) {
-            try StateReader.state(of: snapshot.dropLast(2) + [14 << 3 | 2, 0])
+        #expect(throws: WireFault.field(31, offset: snapshot.count + 1)) {
+            try StateReader.state(of: snapshot.dropLast(2) + [31 << 3 | 2, 1, 0])
         }
         state = ClusterState(applied: Version(1), rules: RulesVersion(RulesVersion.newest.raw + 1))
-        #expect(throws: WireFault.version(4)) {
+        #expect(throws: WireFault.version(5)) {
             try StateReader.state(of: StateSnapshot.bytes(of: state))
         }
     }
