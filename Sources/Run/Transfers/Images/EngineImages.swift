@@ -174,7 +174,8 @@ extension EngineClient {
 
     func tag(_ id: String, as reference: String) async throws(EngineFault) {
         let halves = reference.split(separator: ":").map { Self.escape(String($0)) }
-        _ = try await post("/images/\(id)/tag?repo=\(halves[0])&tag=\(halves[1])")
+        // podman's answer is no JSON.
+        try await open("POST", "/images/\(id)/tag?repo=\(halves[0])&tag=\(halves[1])").call.close()
     }
 }
 

@@ -82,11 +82,12 @@ check "node2 builds for two platforms" on 2 build -q -t foreign --platform linux
 check "a node runs the one that it can" on 2 service create -q --no-resolve-image --name foreign --update-monitor 100ms \
     --stop-signal KILL --constraint node.hostname==node1 foreign /busybox sleep 999
 check "the service has no task" docker service scale -d foreign=0
+eventually "and no container" not prints foreign docker ps -a
 remove_foreign() {
-    local n
+    local n engine
     for n in 1 2 3; do
-        docker -H "unix://$work/$n/engine/engine.sock" image ls | awk '/foreign/ { print $1 ":" $2 }' |
-            xargs -r docker -H "unix://$work/$n/engine/engine.sock" image rm -f
+        engine=(docker -H "unix://$work/$n/engine/engine.sock" image)
+        "${engine[@]}" ls --format '{{.Repository}}:{{.Tag}}' | awk /foreign/ | xargs -r "${engine[@]}" rm -f
     done
     prints 'foreign cannot start a task' told docker info
 }
