@@ -42,19 +42,21 @@ extension DockerCall {
                 + "the limit for a swarm is \(Self.tasksMax)"
         )
     }
+}
 
+extension ClusterSpec {
     /// Throws: `DockerFault` if a setting of the swarm grows beyond its limit.
-    func checkSettings(_ spec: ClusterSpec, after old: ClusterSpec) throws(DockerFault) {
+    func checkLimits(after old: ClusterSpec) throws(DockerFault) {
         let limits: [(name: String, max: UInt64, value: (ClusterSpec) -> UInt64)] = [
             ("--task-history-limit", 1_000_000, { UInt64(clamping: $0.taskHistoryMax) }),
             ("--max-snapshots", 10_000, { $0.raft.oldSnapshotsKept }),
             ("--snapshot-interval", 100_000_000, { $0.raft.snapshotInterval }),
             ("LogEntriesForSlowFollowers", 100_000_000, { $0.raft.entriesForSlowFollowers }),
         ]
-        for limit in limits where limit.value(spec) > max(limit.max, limit.value(old)) {
+        for limit in limits where limit.value(self) > max(limit.max, limit.value(old)) {
             throw DockerFault(
                 400,
-                "\(limit.name) is \(limit.value(spec)); the limit is \(limit.max)"
+                "\(limit.name) is \(limit.value(self)); the limit is \(limit.max)"
             )
         }
     }

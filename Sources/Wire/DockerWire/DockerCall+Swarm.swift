@@ -70,7 +70,7 @@ extension DockerCall {
         if let spec = try fields.fields("Spec") { new.spec = try ClusterSpec(spec, over: new.spec) }
         if try fields.flag("AutoLockManagers") { new.spec.locksManagers = true }
         try Unsupported.check(new.spec, Unsupported.cluster)
-        try checkSettings(new.spec, after: ClusterSpec())
+        try new.spec.checkLimits(after: ClusterSpec())
         // Its server could not sign for a root that is only made now.
         if !new.spec.externalCAs.isEmpty {
             throw DockerFault(
@@ -175,7 +175,7 @@ extension DockerCall {
         base.forceRotate = old.spec.forceRotate
         var spec = try ClusterSpec(fields, over: base)
         try Unsupported.check(spec, Unsupported.cluster)
-        try checkSettings(spec, after: old.spec)
+        try spec.checkLimits(after: old.spec)
         let isForced = spec.forceRotate != old.spec.forceRotate
         let root = spec.takeNewRoot() ?? (isForced ? .init(certificate: [], key: []) : nil)
         var update = UpdateSwarm(cluster: old.id, version: version, spec: spec)

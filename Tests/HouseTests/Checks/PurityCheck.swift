@@ -47,7 +47,10 @@ enum PurityCheck {
         if word.hasPrefix("Unsafe") || word.hasPrefix("ManagedBuffer") {
             return "a pure room may not hold \(word)"
         }
-        if word == "any", !isMember, isExistential(file, index), file.path != layoutMarker {
+        // `Codable` prescribes these two types.
+        if word == "any", !isMember, next != "Decoder", next != "Encoder",
+            isExistential(file, index), file.path != layoutMarker
+        {
             return "a pure room names its types: no any"
         }
         if word == "actor", !isMember, next.first?.isLetter == true {

@@ -12,7 +12,9 @@ import Waiting
 package struct LocalVolume: Sendable {
     /// The copy is written beside the volume's files, so that a rename puts it in their place.
     private static let stagingPrefix = "waggle-staging-"
-    /// ACLs travel as attributes, since `--acls` would store names. SELinux labels belong to the node.
+    /// ACLs travel as attributes, since `--acls` would store names.
+    ///
+    /// SELinux labels belong to the node.
     private static let tar = [
         "tar", "--file=-", "--numeric-owner", "--blocking-factor=512", "--xattrs",
         "--xattrs-include=*", "--xattrs-exclude=security.selinux",

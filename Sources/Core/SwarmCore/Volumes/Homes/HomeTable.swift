@@ -20,8 +20,8 @@ package struct HomeTable: Equatable, Sendable {
     }
 
     /// The homes that have one of these volumes; `slot`: nil for any.
-    func sharing(_ volumes: [String], slot: UInt64? = nil) -> [Home] {
-        volumes.flatMap { volume in
+    func sharing(_ names: [String], slot: UInt64? = nil) -> [Home] {
+        names.flatMap { volume in
             byVolume.keys(from: Pair(volume, Pair(slot ?? 0, ""))) {
                 $0.first == volume && $0.second.first == slot ?? $0.second.first
             }
@@ -30,8 +30,8 @@ package struct HomeTable: Equatable, Sendable {
     }
 
     /// The nodes on which one of these volumes is outdated or being moved.
-    func bars(of volumes: [String]) -> [(node: NodeID, home: ServiceSlot)] {
-        volumes.flatMap { volume in
+    func bars(of names: [String]) -> [(node: NodeID, home: ServiceSlot)] {
+        names.flatMap { volume in
             bars.keys(from: Pair(volume, Pair(.none, ServiceSlot(service: "", slot: 0)))) {
                 $0.first == volume
             }
