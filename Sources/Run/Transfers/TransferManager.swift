@@ -1,3 +1,4 @@
+import Waiting
 import Base
 package import ClusterPort
 package import DockerWire

@@ -21,6 +21,8 @@ package struct HTTPClient: Sendable {
 
     package let socketPath: String
     package let limits: Limits
+    /// With a port, `socketPath` is a host.
+    private var port: Int?
     private let kept = KeptConnection()
 
     /// One thread for all clients; it lives as long as the process.
@@ -35,6 +37,12 @@ package struct HTTPClient: Sendable {
     package init(socketPath: String, limits: Limits = Limits()) {
         self.socketPath = socketPath
         self.limits = limits
+    }
+
+    /// A client of a server at a TCP port.
+    package init(host: String, port: Int, limits: Limits) {
+        self.init(socketPath: host, limits: limits)
+        self.port = port
     }
 
     /// Sends a request and collects the reply.
@@ -129,7 +137,9 @@ package struct HTTPClient: Sendable {
             }
         let channel: any Channel
         do {
-            channel = try await bootstrap.connect(unixDomainSocketPath: socketPath).get()
+            channel = try await
+                (port.map { bootstrap.connect(host: socketPath, port: $0) }
+                ?? bootstrap.connect(unixDomainSocketPath: socketPath)).get()
         } catch {
             throw .unreachable(path: socketPath, cause: ConnectFailure(error))
         }

@@ -98,10 +98,10 @@ package struct ImageCall: Sendable {
         async throws -> ImageArchive.Contents
     {
         var (archive, bytes) = (ImageArchive(.number("new")), 0)
-        let root = try await engine.get("/info")["DockerRootDir"]?.stringValue ?? "/"
         // The engine stores the archive and then unpacks it, and no source may fill the disk.
         let limit =
-            ((try? DiskSpace(of: engine.settings.root.ownPath(of: root)).usable) ?? 64 << 30) / 2
+            ((try? DiskSpace(of: engine.settings.root.ownPath(of: engine.settings.dataRoot)).usable)
+                ?? 64 << 30) / 2
         var next = ContinuousClock.now + .seconds(1)
         while let part = try await call.read() {
             let passed = try archive.read(part)

@@ -56,7 +56,7 @@ package final class ImageStore: Sendable {
     }
 
     /// The tag of a copy, such as `waggle.invalid/myapp:DIGEST`.
-    static func tag(of build: ImageBuild, named name: String) -> String {
+    package static func tag(of build: ImageBuild, named name: String) -> String {
         let last = ImageName(name).repository.split(separator: "/").last ?? ""
         let words = last.prefix(64).split { !($0.isASCII && ($0.isLowercase || $0.isNumber)) }
         return

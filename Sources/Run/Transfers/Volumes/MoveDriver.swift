@@ -1,3 +1,4 @@
+import Waiting
 import ClusterPort
 import DockerWire
 package import SwarmCore

@@ -1,15 +1,21 @@
-import Base
+package import Base
 import LinuxSystem
-import Waiting
 
 /// Runs a pure engine in one task, and the work that it asks for in others.
-struct EngineLoop<Driven: Engine>: Sendable where Driven.Input: Sendable {
+package struct EngineLoop<Driven: Engine>: Sendable where Driven.Input: Sendable {
     private let inbox = Watched([Driven.Input]())
 
-    func post(_ input: Driven.Input) { inbox.change { $0.append(input) } }
+    /// A loop that does not run yet.
+    package init() {}
+
+    /// Passes an input to the engine, from any thread.
+    package func post(_ input: Driven.Input) { inbox.change { $0.append(input) } }
 
     /// Runs until its task is cancelled or `perform` returns false, and then cancels the work.
-    func run(_ engine: Driven, perform: (Driven.Output, inout DiscardingTaskGroup) -> Bool) async {
+    package func run(
+        _ engine: Driven,
+        perform: (Driven.Output, inout DiscardingTaskGroup) -> Bool
+    ) async {
         var engine = engine
         await withDiscardingTaskGroup { group in
             defer { group.cancelAll() }
