@@ -93,10 +93,13 @@ extension DockerCall {
             return true
         }
         let ours = networks.map { $0.json(request.version) }
+        let isManager = node.membership == .manager
         return .merge(
             EngineMerge(patience: Self.patience, commands: []) { engine, _ in
                 let local = (engine?.json?.arrayValue ?? []).filter {
+                    // dockerd lists the overlays of its own swarm for a moment after it has left that.
                     $0["Labels"]?[ContainerLabel.swarmNetwork] == nil
+                        && !(isManager && $0["Scope"] == "swarm")
                 }
                 return .json(.array(ours + local))
             }

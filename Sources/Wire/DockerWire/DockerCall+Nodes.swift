@@ -12,8 +12,10 @@ extension DockerCall {
         case ("GET", let name?, _, 1): return .reply(.json(json(try findNode(name))))
         case ("DELETE", let name?, _, 1):
             try node.checkWriter()
+            let id =
+                if let id = state.expectedNode(named: name) { id } else { try findNode(name).id }
             let command = Command.removeNode(
-                try findNode(name).id,
+                id,
                 isForced: request.flag("force"),
                 blacklistUntil: lastExpiry
             )

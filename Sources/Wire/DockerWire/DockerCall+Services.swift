@@ -107,7 +107,7 @@ extension DockerCall {
     }
 
     /// Reads a spec, refuses what cannot be carried out, and replaces names of networks by ids.
-    private func serviceSpec(_ fields: Fields) throws(DockerFault) -> ServiceSpec {
+    func serviceSpec(_ fields: Fields) throws(DockerFault) -> ServiceSpec {
         var spec = try ServiceSpec(fields)
         try Unsupported.check(spec, Unsupported.service)
         for place in spec.task.networks.indices {

@@ -53,7 +53,7 @@ struct ImportRoutes {
         (spec.locksManagers, spec.externalCAs) = (old.spec.locksManagers, old.spec.externalCAs)
         (spec.signingCertificate, spec.signingKey) = ([], [])
         try Unsupported.check(spec, Unsupported.cluster)
-        try call.checkSettings(spec, after: old.spec)
+        try spec.checkLimits(after: old.spec)
         var change = ClusterKeys(version: old.meta.version)
         if case let text = try fields.text("UnlockKey"), text != "", !spec.locksManagers {
             guard let bytes = Cluster.unlockKey(from: text) else {
@@ -78,8 +78,13 @@ struct ImportRoutes {
         let tasks = try fields.list("Tasks").map { task throws(DockerFault) in
             try FormerTask(task, in: mode)
         }
-        return try call.createService(spec, registryAuth: auth == "" ? nil : auth) {
-            [.resumeService($0, tasks, ports: ports)]
+        // One that Waggle would refuse is of no use for a rollback.
+        let previous =
+            state.rulesVersion >= .volumes
+            ? try fields.fields("PreviousSpec").flatMap { try? call.serviceSpec($0) } : nil
+        return try call.createService(spec, registryAuth: auth == "" ? nil : auth) { id in
+            [.resumeService(id, tasks, ports: ports)]
+                + (previous.map { [.setPreviousSpec(id, $0)] } ?? [])
         }
     }
 }

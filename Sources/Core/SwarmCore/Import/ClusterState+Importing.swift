@@ -11,6 +11,45 @@ extension ClusterState {
     /// The nodes that have not joined yet.
     package var expectedNodes: [FormerNode] { cluster?.value.expectedNodes ?? [] }
 
+    /// A problem for each node of the same machines that is still in Docker's swarm.
+    package var unmovedNodes: [String] {
+        guard !expectedNodes.isEmpty, nodes.contains(where: { $0.value.value.formerID != nil })
+        else { return [] }
+        return expectedNodes.map {
+            "\($0.hostname) has not moved from Docker's swarm, and may still run its tasks; run 'waggle setup --join' there, or 'docker node rm \($0.hostname)' here"
+        }
+    }
+
+    /// The former id of a node that has not joined yet.
+    package func expectedNode(named name: String) -> NodeID? {
+        expectedNodes.first {
+            "\($0.id)" == name || $0.hostname == name && nodes(named: name).isEmpty
+        }?.id
+    }
+
+    /// Stops waiting for a node; returns whether it was expected.
+    mutating func stopExpecting(_ id: NodeID, _ stamp: Stamp) -> Bool {
+        guard rulesVersion >= .volumes, var new = cluster?.value,
+            new.expectedNodes.contains(where: { $0.id == id })
+        else { return false }
+        new.expectedNodes.removeAll { $0.id == id }
+        new.meta.touch(stamp)
+        write(new, stamp)
+        return true
+    }
+
+    /// Lets an imported service be rolled back; that checks the spec.
+    mutating func setPreviousSpec(
+        of id: ServiceID,
+        _ spec: ServiceSpec,
+        _ stamp: Stamp
+    ) throws(Rejection) {
+        guard let old = services[id] else { throw .missing("service", id) }
+        var new = old.value
+        new.previousSpec = spec
+        write(new, over: old, stamp)
+    }
+
     private func checkImports() throws(Rejection) {
         if rulesVersion >= .imports { return }
         throw Rejection(.failedPrecondition, "upgrade Waggle on all managers first")
@@ -185,7 +224,7 @@ extension ClusterState {
     private mutating func keep(_ former: FormerTask, on node: NodeID?, _ stamp: Stamp) {
         guard let service = services[former.service], !service.value.isPendingDelete,
             // A service that was changed since the import has to run again.
-            service.value.previousSpec == nil, tasks[former.id] == nil
+            service.value.previousSpecVersion == nil, tasks[former.id] == nil
         else { return }
         var task = task(for: former, service, stamp)
         task.node = node

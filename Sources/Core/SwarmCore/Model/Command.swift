@@ -29,6 +29,7 @@ package enum Command: Hashable, Sendable {
     case expectNodes([FormerNode])
     /// What a service had in Docker's swarm; follows its creation in the same entry.
     case resumeService(ServiceID, [FormerTask], ports: [PortConfig])
+    indirect case setPreviousSpec(ServiceID, ServiceSpec)
     indirect case createNetwork(NetworkID, NetworkSpec)
     case removeNetwork(NetworkID)
     indirect case createSecret(SecretID, SecretSpec)

@@ -1,3 +1,4 @@
+import NodeStore
 import Agent
 import DockerWire
 import Manager
@@ -27,7 +28,9 @@ extension SwarmService {
         if node.diskProblem != "" { all.append(NodeProblem(.disk, node.diskProblem)) }
         if status.parts != nil { all += await host.networkProblems(isThorough: isThorough) }
         all += membershipProblems(node, status) + status.lasting
+        if settings.folder.isHeld { all.append(NodeProblem(.swarm, SwarmFolder.holdReason)) }
         if let state = status.manager?.state {
+            all += state.unmovedNodes.prefix(20).map { NodeProblem(.swarm, $0) }
             all += state.buildProblems.prefix(100).map { NodeProblem(.images, $0) }
             all += state.volumeProblems.prefix(100).map { NodeProblem(.volumes, $0.text) }
             all += NetworkRoom.all(in: state).compactMap(\.warning).prefix(20).map {

@@ -82,6 +82,7 @@ extension CommandRecord {
 
     private func serviceCommand(_ kind: Kind) -> Command? {
         switch kind {
+        case .setPreviousSpec: return serviceSpec.last.map { .setPreviousSpec(id.cast(), $0) }
         case .createService: return serviceSpec.last.map { .createService(id.cast(), $0) }
         case .updateService:
             guard let version, let spec = serviceSpec.last else { return nil }

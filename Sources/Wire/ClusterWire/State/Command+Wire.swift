@@ -55,6 +55,9 @@ extension Command {
 
     private func fillServices(_ record: inout CommandRecord) {
         switch self {
+        case .setPreviousSpec(let id, let spec):
+            record.begin(.setPreviousSpec, id)
+            record.serviceSpec = [spec]
         case .createService(let id, let spec):
             record.begin(.createService, id)
             record.serviceSpec = [spec]

@@ -55,6 +55,7 @@ package struct CommandRecord: WireMessage {
         case changeVolumes
         case offerBuild
         case setLostBuilds
+        case setPreviousSpec
     }
 
     var kind: UInt64 = 0

@@ -140,6 +140,7 @@ extension ClusterState {
         case .setLostBuilds(let digests): builds.lost = digests
         case .expectNodes(let formers): try expect(formers, stamp)
         case .resumeService(let id, let tasks, let ports): try resume(id, tasks, ports, stamp)
+        case .setPreviousSpec(let id, let spec): try setPreviousSpec(of: id, spec, stamp)
         case .setUpdateStatus(let id, let status): try setUpdateStatus(id, status, stamp)
         case .revertUpdate(let id, let version, let why): try revert(id, version, why, stamp)
         case .setJobStatus(let id, let status): try setJobStatus(id, status, stamp)

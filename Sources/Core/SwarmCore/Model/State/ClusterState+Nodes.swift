@@ -42,6 +42,7 @@ extension ClusterState {
         blacklistUntil until: Timestamp,
         _ stamp: Stamp
     ) throws(Rejection) {
+        if stopExpecting(id, stamp) { return }
         guard let old = nodes[id] else { throw .missing("node", id) }
         if old.value.role == .manager {
             throw Rejection(
