@@ -14,6 +14,10 @@ package struct EngineSettings: Hashable, Sendable {
     package private(set) var hasInitProgram = false
     /// Whether containers get an init process unless they say otherwise.
     package private(set) var usesInit = false
+    package private(set) var limitsStack = false
+    /// Empty if the engine has not named it.
+    package private(set) var dataRoot = ""
+    package private(set) var authorizationPlugins: [String] = []
     package private(set) var dnsServers: [String] = []
     package private(set) var dnsSearch: [String] = []
     package private(set) var dnsOptions: [String] = []
@@ -32,6 +36,9 @@ package struct EngineSettings: Hashable, Sendable {
 
     /// Reads the answers to `/info` and `/version`.
     init(info: JSONValue, version: JSONValue) {
+        dataRoot = info["DockerRootDir"]?.stringValue ?? ""
+        authorizationPlugins =
+            info["Plugins"]?["Authorization"]?.arrayValue?.compactMap(\.stringValue) ?? []
         let options = info["SecurityOptions"]?.arrayValue ?? []
         hasContainerdStore =
             info["DriverStatus"]?.arrayValue?.contains([
@@ -53,6 +60,9 @@ package struct EngineSettings: Hashable, Sendable {
             (Self.values(of: flag, in: words) + keys.flatMap(texts)).filter { !$0.isEmpty }
         }
         usesInit = file["init"] == true || words.contains("--init") || words.contains("--init=true")
+        limitsStack =
+            file["default-ulimits"]?["stack"] != nil
+            || values("--default-ulimit").contains { $0.hasPrefix("stack=") }
         dnsServers = values("--dns", "dns")
         dnsSearch = values("--dns-search", "dns-search")
         dnsOptions = values("--dns-opt", "dns-opts")

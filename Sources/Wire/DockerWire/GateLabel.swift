@@ -40,6 +40,9 @@ package struct GateLabel: Sendable {
     /// The network on which a standalone container was created.
     package var network: String { host["NetworkMode"]?.stringValue ?? "" }
 
+    /// Whether the container starts without Waggle.
+    package var opensAlone: Bool { files.contains(GateRequest.presencePath) }
+
     private func isOwn(_ target: String?) -> Bool { target == path || files.contains(target ?? "") }
 
     /// A container, listed or inspected, without a trace of the gate.

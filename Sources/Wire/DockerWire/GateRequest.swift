@@ -39,11 +39,16 @@ package struct GateRequest: Sendable {
         /// The defaults for containers that do not set `Init` or `no-new-privileges`.
         package var usesInit = false
         package var forbidsNewPrivileges = false
+        /// Whether its default limits have one for the stack.
+        package var limitsStack = false
 
         /// A dockerd with its defaults.
         package init() {}
     }
 
+    /// The gates of standalone containers wait only while this file is in the state directory.
+    package static let presenceFile = "gate/presence/wait"
+    static let presencePath = "/dev/.waggle"
     static let initPath = "/sbin/docker-init"
     static let entrypointPath = "/.waggle-gate"
 
@@ -68,11 +73,16 @@ package struct GateRequest: Sendable {
             || host.mountTargets.contains(where: hidden.contains)
     }
 
+    /// Whether the container can be made to start without Waggle; podman refuses a missing mount.
+    package var canOpenAlone: Bool {
+        !isTask && !engine.isPodman && !host.mountTargets.contains("/dev")
+    }
+
     /// The file that the container gets.
     package var program: Program {
         if !sharesProcesses, host["Init"]?.boolValue ?? engine.usesInit { return .supervisor }
         let limitsStack = host["Ulimits"]?.arrayValue?.contains { $0["Name"] == "stack" } == true
-        if engine.isPodman || limitsStack { return .plain }
+        if engine.isPodman || limitsStack || engine.limitsStack { return .plain }
         let option = host["SecurityOpt"].texts.last { $0.hasPrefix("no-new-privileges") }
         let isLimited = option.map { $0 == "no-new-privileges" || $0.hasSuffix("true") }
         return isLimited ?? engine.forbidsNewPrivileges ? .capable : .usual
@@ -102,12 +112,14 @@ package struct GateRequest: Sendable {
     ///   - gate: The engine's path of `program`.
     ///   - folder: The engine's path of the directory with `files`.
     ///   - image: The image's `Config`, if `isEntrypoint`.
+    ///   - presence: The engine's path of the directory of `presenceFile`, if `canOpenAlone`.
     /// - Returns: The body for the engine.
     /// - Throws: `DockerFault` if neither the body nor the image has a command.
     package func body(
         gate: String,
         folder: String,
-        image: JSONValue
+        image: JSONValue,
+        presence: String? = nil
     ) throws(DockerFault) -> JSONValue {
         var (body, new) = (body, changedHost)
         var label = GateLabel(path: isEntrypoint ? Self.entrypointPath : Self.initPath)
@@ -127,6 +139,15 @@ package struct GateRequest: Sendable {
         for name in files {
             let isReadOnly = host["ReadonlyRootfs"] == true
             mount("\(folder)/\(name)", at: "/etc/\(name)", isReadOnly: isReadOnly, in: &new)
+        }
+        if let presence, !presence.contains(":") {
+            // Only for `Binds` does the engine create a missing source.
+            new["Binds"] = .strings(
+                new["Binds"].texts + [
+                    "\(presence):\(Self.presencePath):ro\(engine.relabels ? ",z" : "")"
+                ]
+            )
+            label.files.append(Self.presencePath)
         }
         var labels = body["Labels"] ?? [:]
         labels[ContainerLabel.gate] = .string("\(label.json)")

@@ -1,3 +1,4 @@
+import FoundationEssentials
 package import Agent
 import DockerWire
 import Gate
@@ -16,10 +17,13 @@ package final class Gates: Sendable {
     /// How runc begins the reason why a command cannot be started.
     static let commandFailure = "unable to start container process: "
 
+    /// In the engine's data root, so that standalone containers outlast the state directory.
+    private static let lastingFolder = "waggle-gate"
+
     package let names: NameFolders
     private let folder: String
     /// The engine's paths of the files that this process has written.
-    private let installed = Mutex<[GateRequest.Program: String]>([:])
+    private let installed = Mutex<[String: String]>([:])
     /// The names of containers that wait at a gate, and that this node has no record of.
     private let strays = Mutex<[String]>([])
 
@@ -46,32 +50,80 @@ package final class Gates: Sendable {
         }
         // Both directories are in the state directory.
         let files = gate.dropLast("gate/\(request.program.rawValue)".count) + "hosts/\(id)/own"
-        let new = try request.body(gate: gate, folder: String(files), image: image)
+        var new = try request.body(gate: gate, folder: String(files), image: image)
+        if request.canOpenAlone, (try? await installLasting(request.program, for: engine)) != nil {
+            let presence = gate.dropLast(request.program.rawValue.count) + "presence"
+            new = try request.body(
+                gate:
+                    "\(engine.settings.dataRoot)/\(Self.lastingFolder)/\(request.program.rawValue)",
+                folder: String(files),
+                image: image,
+                presence: String(presence)
+            )
+        }
         if !request.files.isEmpty { try await names.write(for: id, like: request.host, engine) }
         return new
     }
 
     /// Writes all files again, for containers that may be started at the engine.
     func renew(for engine: EngineClient) async throws {
-        for program in GateRequest.Program.allCases { _ = try await install(program, for: engine) }
+        for program in GateRequest.Program.allCases {
+            _ = try await install(program, for: engine)
+        }
+        // On a full disk, the file of the last run will do.
+        try? await markPresence()
+    }
+
+    private func installLasting(
+        _ program: GateRequest.Program,
+        for engine: EngineClient
+    ) async throws {
+        let root = engine.settings.dataRoot
+        guard root != "" else {
+            throw AgentHooks.Refusal(description: "the engine has no data root")
+        }
+        _ = try await install(
+            program,
+            in: "\(engine.settings.root.ownPath(of: root))/\(Self.lastingFolder)",
+            for: engine
+        )
+        try await markPresence()
+    }
+
+    private func markPresence() async throws {
+        let file = folder.dropLast("gate".count) + GateRequest.presenceFile
+        if FileManager.default.fileExists(atPath: String(file)) { return }
+        try await onThread { [folder] () throws in
+            // Any user in a container has to see the file.
+            try FileManager.default.createDirectory(
+                atPath: folder + "/presence",
+                withIntermediateDirectories: true
+            )
+            try FileManager.default.setAttributes(
+                [.posixPermissions: 0o755],
+                ofItemAtPath: folder + "/presence"
+            )
+            try DurableFile.replace(String(file), with: [])
+        }
     }
 
     /// Returns the engine's path of the file.
     private func install(
         _ program: GateRequest.Program,
+        in other: String? = nil,
         for engine: EngineClient
     ) async throws -> String {
-        let path = "\(folder)/\(program.rawValue)"
+        let path = "\(other ?? folder)/\(program.rawValue)"
         let bytes = Gate.program(isInit: program == .supervisor)
         let isIntact = { @Sendable in
             (try? TextFile.bytes(path: path, bytesMax: bytes.count)) == bytes
         }
-        if let known = installed.withLockIfAvailable({ $0[program] }) ?? nil, isIntact() {
+        if let known = installed.withLockIfAvailable({ $0[path] }) ?? nil, isIntact() {
             return known
         }
         return try await onThread { [self] () throws in
             try installed.withLock { installed in
-                if let known = installed[program], isIntact() { return known }
+                if let known = installed[path], isIntact() { return known }
                 do throws(SystemError) {
                     try ProgramFile.install(bytes, at: path, capabilities: program.capabilities)
                 } catch {
@@ -85,7 +137,7 @@ package final class Gates: Sendable {
                     if !isIntact() { throw error }
                 }
                 let outside = engine.settings.root.path(ofOwn: path)
-                installed[program] = outside
+                installed[path] = outside
                 return outside
             }
         }
@@ -169,5 +221,6 @@ extension GateRequest.Engine {
         (isPodman, relabels) = (engine.isPodman, engine.isPodman || settings.hasSELinux)
         (hasInitProgram, usesInit) = (settings.hasInitProgram, settings.usesInit)
         forbidsNewPrivileges = settings.forbidsNewPrivileges
+        limitsStack = settings.limitsStack
     }
 }

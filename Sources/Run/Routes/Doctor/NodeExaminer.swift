@@ -1,3 +1,4 @@
+import Agent
 import Transfers
 import Base
 import ClusterPort
@@ -61,6 +62,16 @@ struct NodeExaminer: Sendable {
             + (hasTools ? [] : [.subnets, .firewall]) + [.kernel]
         let problems = await swarm.problems(of: swarm.node(), isThorough: true)
         machine.known += problems.filter { !explained.contains($0.check) }.map(\.finding)
+        let plugins =
+            swarm.manager == nil ? nil : swarm.running.agent?.engine?.settings.authorizationPlugins
+        machine.known += (plugins ?? []).map {
+            Finding(
+                "",
+                .engine,
+                "the authorization plugin \($0) does not see requests for the swarm",
+                fix: "give Waggle's socket only to users who may do everything"
+            )
+        }
         if let subnet = swarm.running.paths?.plane.tables.gateway?.address.subnet {
             var choice = GatewayChoice()
             choice.configured = host.gatewaySubnet

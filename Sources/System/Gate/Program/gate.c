@@ -115,6 +115,13 @@ static long wait_for_waggle(void) {
     }
 }
 
+// A standalone container has a directory of Waggle's, which the engine creates empty once that is deleted.
+static int is_waggle_gone(void) {
+    struct status status;
+    return call(NEWFSTATAT, AT_FDCWD, "/dev/.waggle", &status, 0) == 0 &&
+           call(NEWFSTATAT, AT_FDCWD, "/dev/.waggle/wait", &status, 0) == -ENOENT;
+}
+
 // MARK: The command
 
 // The runtime executes a command with the container's capabilities, also for a user who is not root.
@@ -207,7 +214,8 @@ _Noreturn void begin(long *stack) {
         leave(EXIT_OWN_FAULT);
     }
     handle_stop_signals();
-    long waggle = wait_for_waggle();
+    // Without Waggle, errors go to the container's log.
+    long waggle = is_waggle_gone() ? 2 : wait_for_waggle();
     use_capabilities();
     char buffer[PATH_BYTES];
     const char *path = find(command[0], environment, buffer, waggle);
