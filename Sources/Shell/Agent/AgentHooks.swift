@@ -35,8 +35,8 @@ package struct AgentHooks: Sendable {
             spec,
             _ in spec.image
         }
-        /// Throws `NotReady` unless the task's volumes are those that managers expect.
-        package var checkVolumes: @Sendable (SwarmTask, EngineClient) async throws -> Void = {
+        /// Throws `NotReady` while the task must not start, as on another volume than expected.
+        package var checkStart: @Sendable (SwarmTask, EngineClient) async throws -> Void = {
             _,
             _ in
         }

@@ -66,10 +66,10 @@ struct StepRunner: Sendable {
             }
         case .create:
             // The engine would create a missing volume.
-            try await hooks.machine.checkVolumes(task, engine)
+            try await hooks.machine.checkStart(task, engine)
             return .container(try await create(task))
         case .start(let container):
-            try await hooks.machine.checkVolumes(task, engine)
+            try await hooks.machine.checkStart(task, engine)
             return try await start(container, of: task)
         case .wire(let pid):
             let ports = try await hooks.wire(task, pid)

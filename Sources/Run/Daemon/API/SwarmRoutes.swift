@@ -107,10 +107,19 @@ struct SwarmRoutes: Sendable {
             return .json(try await ServiceRoutes(swarm: swarm).volumeDefault(value))
         case ("volumes/default", _):
             return RouteError.method(request.method, allowed: ["GET", "HEAD", "POST"]).response
+        case ("export", "GET"):
+            return .json(
+                try await ServiceRoutes(swarm: swarm).export(
+                    withSecrets: parameter("secrets") == "true",
+                    to: request.peer
+                )
+            )
+        case ("departure", "GET"):
+            return .json(try await ServiceRoutes(swarm: swarm).departure(to: request.peer))
         case ("rebalance", "POST"):
             return .json(try await ServiceRoutes(swarm: swarm).rebalance(parameter("service")))
         case ("backup", _), ("jobs", _), ("doctor", _), ("overview", _), ("resolver", _),
-            ("volumes", _), ("problems", _), ("zone", _):
+            ("volumes", _), ("problems", _), ("zone", _), ("export", _), ("departure", _):
             return RouteError.method(request.method, allowed: ["GET", "HEAD"]).response
         case ("restore", _), ("reconnect", _), ("jobs/run", _), ("rebalance", _),
             ("volumes/move", _), ("volumes/accept", _), ("query", _):

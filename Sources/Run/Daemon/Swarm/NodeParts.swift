@@ -33,7 +33,12 @@ final class NodeParts: Sendable {
         hooks.machine.warn = { logger.warning("\($0)") }
         let images = ImageStore(platform: machine.platform)
         hooks.machine.findBuild = { try await images.reference(for: $0, $1) }
-        hooks.machine.checkVolumes = volumes.check
+        hooks.machine.checkStart = { [volumes] task, engine in
+            if !task.isAttachment, settings.folder.isHeld {
+                throw AgentHooks.NotReady(SwarmFolder.holdReason)
+            }
+            try await volumes.check(task, engine)
+        }
         let own = AgentNode(id: node.id, hostname: machine.name, platform: machine.platform)
         let agent = settings.engineSocket.map { socket in
             Agent(socketPath: socket, node: own, hooks: hooks) { node.post(.work($0)) }
