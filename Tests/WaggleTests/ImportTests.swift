@@ -82,6 +82,7 @@ struct ImportHistoryTests {
             let words = line.split(separator: " ").map { JSONValue.string(String($0)) }
             return [
                 "ID": words[0], "ServiceID": "s", "Slot": words[1], "NodeID": words[2],
+                "DesiredState": words[3] == "running" ? "running" : "shutdown",
                 "Status": ["State": words[3], "ContainerStatus": ["ContainerID": "c"]],
                 "CreatedAt": .string("2026-01-01T00:00:\(words[4].stringValue ?? "")Z"),
             ]

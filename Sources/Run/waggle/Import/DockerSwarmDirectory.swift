@@ -39,6 +39,14 @@ struct DockerSwarmDirectory {
         return body
     }
 
+    /// The number of managers in its swarm; nil unless this node is one.
+    var managerCount: Int? {
+        guard Console.exists("\(isInUse ? path : parkedPath)/raft/wal-v3-encrypted") else {
+            return nil
+        }
+        return file("state.json").flatMap { try? JSONValue(parsing: $0) }?.arrayValue?.count ?? 1
+    }
+
     /// Reads the Raft log and the snapshots of a manager, which may be running.
     func secrets(versions: [String: UInt64], unlockKey: String) throws -> SwarmKitSecrets {
         var found = try SwarmKitSecrets(

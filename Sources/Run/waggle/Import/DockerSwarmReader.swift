@@ -4,28 +4,46 @@ import LinuxSystem
 import Manager
 import SwarmCore
 
-/// Reads Docker's swarm at one of its managers, and changes nothing.
+/// Reads Docker's swarm or Waggle's at one of its managers, and changes nothing.
 struct DockerSwarmReader {
     let api: LocalAPI
 
     /// `withCredentials`: also secrets and keys.
     ///
     /// `root`: the new swarm's authority; nil for a new one.
-    func read(withCredentials: Bool, root: JSONValue? = nil) async throws -> SavedSwarm {
+    func read(
+        withCredentials: Bool,
+        root: JSONValue? = nil
+    ) async throws -> (saved: SavedSwarm, consequences: [Consequence]) {
         let (swarm, info) = (try await get("swarm"), try await get("info"))
         var lists: [SwarmSpecs.Kind: JSONValue] = [:]
         for kind in SwarmSpecs.Kind.allCases { lists[kind] = try await get(kind.rawValue) }
         let (nodes, tasks) = (try await get("nodes"), try await get("tasks"))
         let names = await predefinedNetworks()
         var saved = SavedSwarm(lists, names, swarm: swarm, info: info, nodes: nodes, tasks: tasks)
+        if await api.isWaggle {
+            saved.take(
+                export: try await api.docker(
+                    "GET",
+                    WaggleRoute.prefix + ["swarm", "export"],
+                    query: [.init("secrets", "\(withCredentials)")]
+                )
+            )
+            if withCredentials { saved.credentials?["Root"] = try Self.newRoot() }
+            saved.notes = saved.forDocker().notes
+            return (saved, saved.notes.map(Consequence.note))
+        }
         if withCredentials {
             let unlockKey = try await get("swarm", "unlockkey")["UnlockKey"]?.stringValue ?? ""
             let directory = DockerSwarmDirectory(info: info)
             saved.takeCredentials(of: lists, from: directory, unlockKey: unlockKey)
             saved.credentials?["Root"] = try root ?? Self.newRoot()
         }
-        saved.notes = try await saved.notes + saved.refusals() + saved.losses(in: swarm)
-        return saved
+        let all =
+            try await saved.notes.map(Consequence.note) + saved.refusals() + saved.losses(in: swarm)
+            + SavedSwarm.unfinished(lists[.services].list, tasks.list)
+        saved.notes = all.map(\.text)
+        return (saved, all)
     }
 
     private func get(_ path: String...) async throws -> JSONValue {

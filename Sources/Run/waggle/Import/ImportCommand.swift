@@ -5,11 +5,12 @@ import JSONWire
 struct ImportCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "import",
-        abstract: "Take over the services of a swarm that Docker runs.",
+        abstract: "Take the services of Docker's swarm to Waggle's, or back.",
         discussion: """
             'save' reads the old swarm, and changes nothing there. 'create' creates its networks, secrets, \
             configs and services in this node's swarm. Objects that already exist are not changed. To \
-            move the same machines to Waggle, use 'waggle setup --import' in place of 'create'.
+            move the same machines to Waggle, use 'waggle setup --import' in place of 'create'. Both also \
+            work in the other direction: save Waggle's swarm, and create it with --socket at Docker's.
             """,
         subcommands: [Save.self, Create.self]
     )
@@ -48,20 +49,31 @@ struct ImportCommand: ParsableCommand {
             }
             let target = try ImportFile(file, keyFile: keyFile, isNew: true, for: "import save")
             let old = LocalAPI(client: APIClient(socketPath: from), words: ["import", "save"])
-            let saved = try await DockerSwarmReader(api: old).read(withCredentials: keyFile != nil)
+            let (saved, consequences) = try await DockerSwarmReader(api: old).read(
+                withCredentials: keyFile != nil
+            )
             try target.write(saved)
-            for note in saved.notes { Console.complain(note) }
+            for consequence in consequences {
+                Console.complain(
+                    consequence.name == nil ? Table.printable(consequence.text) : consequence.line
+                )
+            }
+            if await old.isWaggle { return Console.write("\(file): \(saved.counts)") }
+            let engine = LocalDockerd(api: old, info: try await old.docker("GET", ["info"]))
+            for lost in (try? engine.lostGuards()) ?? [] { Console.complain(lost.line) }
             Console.complain(
-                "Not carried over in any case: ids, virtual IPs, previous specs and the history of tasks."
+                "Not carried over in any case: ids, virtual IPs and the history of tasks."
             )
             Console.write("\(file): \(saved.counts)")
             guard let keyFile else { return }
-            if case let pinning = saved.pinningCommands, !pinning.isEmpty {
-                Console.write(
-                    "\nIf you go back, Docker may start these without their data. To prevent that:"
+            do throws(CommandFailure) { _ = try SetupPlan.setup() } catch {
+                Console.complain(
+                    "This machine cannot move yet: \(error.why); \(error.advice ?? "see 'waggle setup --check'")"
                 )
-                for line in pinning { Console.write("    \(line)") }
             }
+            Console.write(
+                "\nRun 'waggle setup --check' on each node. During the move, all have to reach TCP port \(RollCall.port) of this one."
+            )
             Console.write("\nTo move, run these as root, in this order; all wait for the last one:")
             for (hostname, line) in saved.commands(file: file, keyFile: keyFile) {
                 Console.write("    \(line)    # on \(hostname)")
@@ -87,7 +99,17 @@ struct ImportCommand: ParsableCommand {
         func run() async throws {
             let saved = try ImportFile(file, keyFile: options.keyFile, for: "import create").read()
             let here = socket.daemon(for: "import", "create")
-            try await SwarmCreation.run(saved, secrets: options.secrets, at: here)
+            let refused =
+                try await here.isWaggle
+                ? SwarmCreation(saved, secrets: options.secrets, at: here).create()
+                : WayOut(saved, at: here).create(secrets: options.secrets)
+            if refused.isEmpty { return }
+            throw CommandFailure(
+                .failed,
+                what: "",
+                why: "\(refused.count) of them could not be created",
+                advice: "change the file or the swarm and run the command again"
+            )
         }
     }
 }
@@ -108,6 +130,14 @@ struct ImportOptions: ParsableArguments {
 }
 
 extension LocalAPI {
+    /// Whether Waggle answers, and not dockerd.
+    var isWaggle: Bool {
+        get async {
+            (try? await client.send(APIRequest(method: "GET", path: ["_ping"])))?.header("Server")?
+                .hasPrefix("Waggle/") == true
+        }
+    }
+
     /// Sends a request of the Docker Engine API, in the daemon's own version of it.
     @discardableResult
     func docker(

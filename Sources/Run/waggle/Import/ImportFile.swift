@@ -2,7 +2,7 @@ import JSONWire
 import LinuxSystem
 
 /// The file of `waggle import`: JSON, encrypted like a backup if there is a key.
-package struct ImportFile {
+package struct ImportFile: Sendable {
     private static let bytesMax = 256 << 20
     /// A service has about a hundred.
     private static let valuesMax = 4_000_000

@@ -27,11 +27,27 @@ extension SavedSwarm {
             node["State"] == "ready"
                 || !all.contains { $0["State"] == "ready" && $0["Hostname"] == node["Hostname"] }
         }
+        let networks = names.merging(
+            lists[.networks].list.map {
+                ($0["Id"]?.stringValue ?? "", $0["Name"]?.stringValue ?? "")
+            }
+        ) { $1 }
         let byService = Dictionary(grouping: tasks.list) { $0["ServiceID"] }
         history = .object(
             lists[.services].list.map { service in
                 let name = service["Spec"].flatMap(SwarmSpecs.name) ?? ""
-                return JSONMember(name, Self.history(of: service, byService[service["ID"]] ?? []))
+                var history = Self.history(of: service, byService[service["ID"]] ?? [])
+                history["PreviousSpec"] = service["PreviousSpec"].map {
+                    SwarmSpecs.naming(networks, in: $0)
+                }
+                let ready = self.nodes.filter { $0["State"] == "ready" }.map { $0["ID"] }
+                let running =
+                    byService[service["ID"]]?.count {
+                        $0.state == "running" && $0["DesiredState"] == "running"
+                            && ready.contains($0["NodeID"])
+                    } ?? 0
+                if running > 0 { history["Running"] = .integer(running) }
+                return JSONMember(name, history)
             }
         )
     }
@@ -39,6 +55,10 @@ extension SavedSwarm {
     private static func node(_ shown: JSONValue) -> JSONValue {
         var node = shown["Spec"]?.only("Labels", "Role", "Availability") ?? [:]
         (node["ID"], node["Hostname"]) = (shown["ID"], shown["Description"]?["Hostname"])
+        if node["Labels"]?[DockerFreeze.label] != nil {
+            node["Labels"]?[DockerFreeze.label] = nil
+            node["Availability"] = "active"
+        }
         node["State"] = shown["Status"]?["State"]
         // The leader's own status may have no address.
         let advertised = shown["ManagerStatus"]?["Addr"]?.stringValue.map { address in
@@ -55,7 +75,14 @@ extension SavedSwarm {
         let isByNode = mode?["Global"] != nil || mode?["GlobalJob"] != nil
         let hasData = !isByNode && !(service["Spec"]?.mounts ?? []).isEmpty
         let tasks = tasks.filter { $0["DesiredState"] != "remove" }
-        let places = Dictionary(grouping: tasks) { isByNode ? $0["NodeID"] : $0["Slot"] }
+        var places = Dictionary(grouping: tasks) { isByNode ? $0["NodeID"] : $0["Slot"] }
+        // After a scale-down, the history still has slots that must not take the place of live ones.
+        let live = places.filter {
+            $0.value.contains { ["ready", "running"].contains($0["DesiredState"]) }
+        }
+        if !live.isEmpty, live.count >= mode?["Replicated"]?["Replicas"]?.intValue ?? .max {
+            places = live
+        }
         let kept = places.values.compactMap { tasks -> JSONValue? in
             let tasks = tasks.sorted { $0.creation < $1.creation }
             // A successor that is only prepared may be on another node.

@@ -10,6 +10,11 @@ struct SwarmCreation {
         case note(String)
     }
 
+    /// The objects that an earlier run has created, such as `service db`; they may have been removed since.
+    var skipped: Set<String> = []
+    var didCreate: (String) throws -> Void = { _ in }
+    var beforeServices: () async -> Void = {}
+
     private let saved: SavedSwarm
     private let secrets: SecretSource
     private let send: (APIRequest) async throws -> APIResponse
@@ -24,45 +29,32 @@ struct SwarmCreation {
         (self.saved, self.secrets, self.send, self.report) = (saved, secrets, send, report)
     }
 
-    /// Creates everything at a daemon, and prints the reports.
-    ///
-    /// Throws: `CommandFailure` at the end if an object was refused, or at once if the daemon does
-    /// not answer.
-    static func run(_ saved: SavedSwarm, secrets: String?, at api: LocalAPI) async throws {
-        let source = secrets.map(SecretSource.directory) ?? .prompt
-        let creation = SwarmCreation(
-            saved,
-            secrets: source,
-            send: { try await api.client.send($0) }
-        ) {
+    /// Creates at a daemon, and prints the reports.
+    init(_ saved: SavedSwarm, secrets: String?, at api: LocalAPI) {
+        self.init(saved, secrets: secrets.map(SecretSource.directory) ?? .prompt) {
+            try await api.client.send($0)
+        } report: {
             switch $0 {
             case .progress(let line): Console.write(line)
             case .note(let line): Console.complain(line)
             }
         }
-        let refusals = try await creation.create()
-        if refusals == 0 { return }
-        throw CommandFailure(
-            .failed,
-            what: "",
-            why: "\(refusals) of them could not be created",
-            advice: "change the file or the swarm and run the command again"
-        )
     }
 
-    /// Returns how many objects were refused.
-    func create() async throws -> Int {
+    /// Returns the objects that were refused; it throws if the daemon does not answer.
+    func create() async throws -> [Consequence] {
         var ids: [SwarmSpecs.Kind: [String: String]] = [:]
         // Later runs leave alone what the user has changed since.
-        if try await existing(.services).isEmpty {
+        if try await existing(.services).isEmpty, skipped.isEmpty {
             try await applySettings()
             try await replaceIngress()
         } else {
             try await checkIngress()
         }
         if !saved.nodes.isEmpty { _ = try await importing("nodes", ["Nodes": .array(saved.nodes)]) }
-        var refusals = 0
+        var refusals: [Consequence] = []
         for kind in SwarmSpecs.Kind.allCases {
+            if kind == .services { await beforeServices() }
             ids[kind] = try await existing(kind)
             for spec in saved.specs[kind] {
                 let name = SwarmSpecs.name(of: spec) ?? ""
@@ -70,16 +62,18 @@ struct SwarmCreation {
                     report(.progress("\(kind.noun) \(name): exists"))
                     continue
                 }
+                if skipped.contains("\(kind.noun) \(name)") { continue }
                 do {
                     let made = try await create(spec, named: name, kind, ids)
                     ids[kind]?[name] = made["ID"]?.stringValue ?? made["Id"]?.stringValue
                     report(.progress("\(kind.noun) \(name): created"))
+                    try didCreate("\(kind.noun) \(name)")
                     let warnings = made["Warnings"].list + [made["Warning"] ?? .null]
                     for warning in warnings.compactMap(\.stringValue) where warning != "" {
                         report(.note("\(kind.noun) \(name): \(warning)"))
                     }
                 } catch let failure as CommandFailure {
-                    refusals += 1
+                    refusals.append(.loss(name, "\(kind.noun) \(name): refused: \(failure.why)"))
                     report(.note("\(kind.noun) \(name): refused: \(failure.why)"))
                 }
             }
@@ -101,7 +95,19 @@ struct SwarmCreation {
         case .secrets: spec["Data"] = .string(Base64.encode(try secrets.value(of: name, in: saved)))
         case .services:
             spec = SwarmSpecs.service(spec, ids)
-            guard var body = saved.history?[name] else { break }
+            guard var body = saved.history?[name] else {
+                var request = APIRequest(
+                    method: "POST",
+                    path: ["services", "create"],
+                    body: spec.bytes
+                )
+                request.headers +=
+                    saved.credentials?["RegistryAuths"]?[name]?.stringValue.map {
+                        [APIHeader("X-Registry-Auth", $0)]
+                    } ?? []
+                return try await send(request).document(in: [])
+            }
+            body["PreviousSpec"] = body["PreviousSpec"].map { SwarmSpecs.service($0, ids) }
             (body["Spec"], body["RegistryAuth"]) = (
                 spec, saved.credentials?["RegistryAuths"]?[name]
             )

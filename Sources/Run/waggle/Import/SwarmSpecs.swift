@@ -27,7 +27,10 @@ package struct SwarmSpecs: Sendable, Equatable {
 
     private var specs: [Kind: [JSONValue]] = [:]
 
-    package subscript(kind: Kind) -> [JSONValue] { specs[kind] ?? [] }
+    package internal(set) subscript(kind: Kind) -> [JSONValue] {
+        get { specs[kind] ?? [] }
+        set { specs[kind] = newValue }
+    }
 
     // MARK: From a swarm
 
@@ -71,7 +74,7 @@ package struct SwarmSpecs: Sendable, Equatable {
     }
 
     /// Replaces the ids of networks by their names.
-    private static func naming(_ names: [String: String], in spec: JSONValue) -> JSONValue {
+    static func naming(_ names: [String: String], in spec: JSONValue) -> JSONValue {
         func named(_ networks: JSONValue?) -> JSONValue? {
             guard let networks = networks?.arrayValue else { return nil }
             return .array(
