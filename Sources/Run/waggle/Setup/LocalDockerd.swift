@@ -1,3 +1,4 @@
+import SwarmCore
 import HTTPAPI
 import JSONWire
 
@@ -32,5 +33,77 @@ struct LocalDockerd {
     static func swarmDirectory(of engine: LocalDockerd?) -> DockerSwarmDirectory? {
         engine.map { DockerSwarmDirectory(info: $0.info) }
             ?? SetupPlan.dataRoot.map { DockerSwarmDirectory(root: $0) }
+    }
+}
+
+extension LocalDockerd {
+    /// For a step that cannot do without it.
+    static func required() async throws -> LocalDockerd {
+        guard let engine = await find() else {
+            throw SetupPlan.failure(
+                "dockerd does not answer",
+                "start it with 'systemctl start docker'"
+            )
+        }
+        return engine
+    }
+
+    /// The running containers of either swarm's tasks.
+    func runningTasks() async throws -> [JSONValue] {
+        try await api.docker("GET", ["containers", "json"]).list.filter {
+            $0["Labels"]?["com.docker.swarm.task.id"] != nil
+                && $0["Labels"]?[PauseContainer.label] == nil
+        }
+    }
+
+    /// Stops all tasks at once, each with its own signal and its grace period in `facts`.
+    func stopTasks(_ facts: CutOverDriver.Facts) async throws {
+        let client = APIClient(socketPath: api.client.socketPath, timeoutMilliseconds: 86_400_000)
+        // A task that was just starting shows in a later round.
+        for _ in 0..<5 {
+            let tasks = try await runningTasks()
+            if tasks.isEmpty { return }
+            await withDiscardingTaskGroup { group in
+                for task in tasks {
+                    // A node that comes after the others has no manager to ask.
+                    let grace =
+                        facts[
+                            "grace \(task["Labels"]?["com.docker.swarm.service.name"]?.stringValue ?? "")"
+                        ] ?? "120"
+                    let request = APIRequest(
+                        method: "POST",
+                        path: ["containers", task["Id"]?.stringValue ?? "", "stop"],
+                        query: [.init("t", grace)]
+                    )
+                    group.addTask { _ = try? await client.send(request) }
+                }
+            }
+        }
+        throw SetupPlan.failure(
+            "tasks on this node keep starting, or do not stop",
+            "see 'docker ps'"
+        )
+    }
+
+    /// What this machine loses when Waggle answers for the swarm.
+    func lostGuards() throws -> [Consequence] {
+        var all: [Consequence] = []
+        for plugin in (info["Plugins"]?["Authorization"]).list.compactMap(\.stringValue) {
+            all.append(
+                .loss(
+                    "authorization",
+                    "the authorization plugin \(plugin) will not see requests for the swarm"
+                )
+            )
+        }
+        for host in try SetupPlan.remoteHosts() where isManager {
+            all.append(
+                .loss(
+                    "tcp",
+                    "\(host) will not answer for the swarm; remote deploys need an SSH context"
+                )
+            )
+        }
+        return all
     }
 }

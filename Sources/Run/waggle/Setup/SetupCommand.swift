@@ -1,3 +1,4 @@
+import Node
 import ArgumentParser
 import Base
 import JSONWire
@@ -15,7 +16,8 @@ struct SetupCommand: AsyncParsableCommand {
             step fails, it restores the previous state. It needs root and systemd.
 
             With --import and --join it also moves the machine from Docker's swarm, which is parked and \
-            can be brought back. Start --join on the other nodes first: they wait for --import. After an \
+            can be brought back. Start --join on the other nodes first: they wait for --import, on its \
+            TCP port 2378. No task stops until all nodes have checked themselves and answered. After an \
             interruption, run the same command again.
             """
     )
@@ -57,6 +59,25 @@ struct SetupCommand: AsyncParsableCommand {
     @Flag(help: "With --undo: stop Waggle's tasks, leave its swarm, and bring Docker's back.")
     var unpark = false
 
+    @Flag(help: "List what would stop, change or be lost, and change nothing.")
+    var check = false
+
+    @Option(
+        help: ArgumentHelp(
+            "Go on in spite of the loss with this name; repeat it for each.",
+            valueName: "name"
+        )
+    )
+    var accept: [String] = []
+
+    @Option(
+        help: ArgumentHelp(
+            "Do not wait for this node, which is switched off for good.",
+            valueName: "node"
+        )
+    )
+    var gone: [String] = []
+
     func validate() throws {
         let rules = [
             (
@@ -64,6 +85,7 @@ struct SetupCommand: AsyncParsableCommand {
                 "use one of --import, --join and --undo"
             ),
             (![0, 2].contains(join.count), "--join needs a token and an address"),
+            (!gone.isEmpty && file == nil && !unpark, "--gone needs --import or --unpark"),
             (unpark && !undo, "--unpark needs --undo"),
             (file != nil && options.keyFile == nil, "--import needs --key-file"),
             (
@@ -82,7 +104,7 @@ struct SetupCommand: AsyncParsableCommand {
         guard Console.isRoot else { throw SetupPlan.failure("permission denied", "run it as root") }
         if let file {
             let source = try ImportFile(file, keyFile: options.keyFile, for: "setup")
-            try await CutOver(self).importSwarm(from: source)
+            try await SwarmImport(WayIn(self), from: source).run()
         } else if join.count == 2 {
             guard SeedAddress(join[1], defaultPort: 2377) != nil else {
                 throw SetupPlan.failure(
@@ -91,9 +113,9 @@ struct SetupCommand: AsyncParsableCommand {
                 )
             }
             let token = try Self.token(join[0])
-            try await CutOver(self).join(token, at: join[1])
+            try await WayIn(self).join(token, at: join[1])
         } else {
-            try await unpark ? goBack() : undo ? remove() : install()
+            try await unpark ? WayBack(self).run() : undo ? remove() : install()
         }
     }
 
@@ -124,26 +146,72 @@ struct SetupCommand: AsyncParsableCommand {
                 "see 'systemctl status waggle', or run 'waggle setup --undo'"
             )
         }
-        guard await LocalDockerd.find()?.isInSwarm != true else {
+        let engine = await LocalDockerd.find()
+        if check, let engine, engine.isInSwarm { return try await checkMove(engine) }
+        guard engine?.isInSwarm != true else {
             throw SetupPlan.failure(
                 "dockerd is in a swarm of its own",
                 "move it with 'waggle import save FILE --key-file KEY' on a manager, which prints the next commands"
             )
         }
         let plan = try SetupPlan.setup()
-        try await confirm(plan)
+        for lost in try engine?.lostGuards() ?? [] { Self.say(Consequence.note(lost.text).line) }
+        guard try await confirm(plan) else { return }
         try await run(plan)
         Self.say("Done: the docker command reaches Waggle. 'waggle setup --undo' reverts this.")
     }
 
-    /// Restores the previous state if a step fails, with the swarm that the plan parks.
-    func run(_ plan: SetupPlan, unparking swarm: DockerSwarmDirectory? = nil) async throws {
+    /// `--check` alone, on a node of Docker's swarm.
+    private func checkMove(_ engine: LocalDockerd) async throws {
+        let way = try await WayIn(self)
+        var all = try await way.consequences().all
+        if engine.isManager {
+            all += try await DockerSwarmReader(api: engine.api).read(withCredentials: true)
+                .consequences
+        }
+        _ = try await confirm(
+            try await way.plan(),
+            after: [
+                "wait for all nodes, which have to reach TCP port \(RollCall.port) of the first manager"
+            ],
+            all
+        )
+    }
+
+    /// Returns whether to go on with a move; one that has begun was confirmed before.
+    func agrees(
+        to record: MoveRecord,
+        _ look: () async throws -> (SetupPlan, [Consequence]),
+        after first: [String] = [],
+        then last: [String] = []
+    ) async throws -> Bool {
+        if record.hasBegun {
+            if record.progress.phase != .done {
+                Self.say(
+                    "An earlier command has come as far as '\(record.progress.phase.rawValue)'."
+                )
+            }
+            return !check
+        }
+        let (plan, all) = try await look()
+        if plan.steps.isEmpty, all.isEmpty { return !check }
+        return try await confirm(
+            plan,
+            after: record.summary + ["stop this node's tasks, each with its own grace period"]
+                + first,
+            then: last,
+            all
+        )
+    }
+
+    /// Restores the previous state if a step fails.
+    private func run(_ plan: SetupPlan) async throws {
         do {
             for step in plan.steps { try await step.run() }
         } catch {
             Self.say("A step failed; restoring the previous state.")
             let left = await Self.runAll(
-                try .undo(startsDocker: plan.restartsDocker || swarm != nil, unparking: swarm)
+                try .undo(startsDocker: plan.restartsDocker)
             )
             throw SetupPlan.failure(
                 Self.reason(error),
@@ -153,42 +221,26 @@ struct SetupCommand: AsyncParsableCommand {
         }
     }
 
-    private func remove() async throws {
+    func remove() async throws {
         if SetupPlan.files.isEmpty { return Self.say("Nothing to undo.") }
         let (plan, swarm) = (
             try SetupPlan.undo(), SetupPlan.dataRoot.map(DockerSwarmDirectory.init)
         )
-        try await confirm(plan)
+        if let engine = await LocalDockerd.find() {
+            for (name, _) in (try? await AttachedContainers.needingWaggle(in: engine)) ?? [] {
+                Self.say(
+                    Consequence.note(
+                        "container \(name) cannot start without Waggle; save its files with 'docker cp' before a purge"
+                    ).line
+                )
+            }
+        }
+        guard try await confirm(plan) else { return }
         try await finishUndoing(plan)
         guard let swarm, swarm.isParked else { return }
         Self.say(
             "Docker's swarm stays parked in \(swarm.parkedPath); see 'waggle setup --undo --unpark'."
         )
-    }
-
-    private func goBack() async throws {
-        let engine = await LocalDockerd.find()
-        guard let swarm = LocalDockerd.swarmDirectory(of: engine) else {
-            throw SetupPlan.failure(
-                "dockerd does not answer",
-                "start it with 'systemctl start docker'"
-            )
-        }
-        guard swarm.isParked != swarm.isInUse else {
-            throw swarm.isParked
-                ? SetupPlan.failure("dockerd is in another swarm", "leave that one first")
-                : SetupPlan.failure(
-                    "there is no \(swarm.parkedPath)",
-                    "use --undo without --unpark"
-                )
-        }
-        // An interrupted run has unparked it, but not started dockerd.
-        if swarm.isInUse, SetupPlan.files.isEmpty { return Self.say("Nothing to undo.") }
-        let wayBack = swarm.isParked ? try await WayBack() : nil
-        let plan = try SetupPlan.undo(startsDocker: true, unparking: swarm)
-        try await confirm(plan, after: wayBack?.summary ?? [])
-        try await wayBack?.leave(engine)
-        try await finishUndoing(plan)
     }
 
     private func finishUndoing(_ plan: SetupPlan) async throws {
@@ -199,7 +251,7 @@ struct SetupCommand: AsyncParsableCommand {
     }
 
     /// Runs every step, since each brings Docker nearer to working; returns the first failure.
-    private static func runAll(_ plan: SetupPlan) async -> String? {
+    static func runAll(_ plan: SetupPlan) async -> String? {
         var failure: String?
         for step in plan.steps {
             do { try await step.run() } catch { failure = failure ?? reason(error) }
@@ -211,16 +263,21 @@ struct SetupCommand: AsyncParsableCommand {
         (error as? CommandFailure)?.why ?? "\(error)"
     }
 
-    /// Prints the plan and its effect on containers, and asks unless `--yes` was given.
+    /// Prints the plan and its effect on containers, and asks unless `--yes` was given; false for `--check`.
     func confirm(
         _ plan: SetupPlan,
         after first: [String] = [],
-        then last: [String] = []
-    ) async throws {
-        Self.say("This will:")
+        then last: [String] = [],
+        _ consequences: [Consequence]? = nil
+    ) async throws -> Bool {
+        Self.say(check ? "This would:" : "This will:")
         for line in first + plan.steps.compactMap(\.summary) + last { Self.say("  \(line)") }
-        Self.say(plan.restartsDocker ? await restartEffect() : "No container is restarted.")
-        if yes { return }
+        if consequences == nil {
+            Self.say(plan.restartsDocker ? await restartEffect() : "No container is restarted.")
+        }
+        for consequence in consequences ?? [] { Self.say(consequence.line) }
+        try consequences?.refuse(besides: accept)
+        if yes || check { return !check }
         StandardStream.output.write("Continue? [y/N] ")
         let answer = readLine()?.filter { !$0.isWhitespace }.lowercased()
         guard answer == "y" || answer == "yes" else {
@@ -230,6 +287,7 @@ struct SetupCommand: AsyncParsableCommand {
                 answer == nil ? "confirm with --yes" : nil
             )
         }
+        return true
     }
 
     private func restartEffect() async -> String {

@@ -93,17 +93,34 @@ struct SetupPlan {
         )
     }
 
-    /// dockerd refuses to start with both `-H` and `hosts`, so the advice depends on which one it has.
-    private static func checkHosts(
-        of service: SystemdUnit,
-        _ socket: SystemdUnit
-    ) throws(CommandFailure) {
+    /// The TCP addresses of dockerd's API.
+    static func remoteHosts() throws(CommandFailure) -> [String] {
+        guard hasSystemd else { return [] }
+        let (words, _, hosts) = settings(of: try SystemdUnit("docker.service"))
+        let ports = try SystemdUnit("docker.socket").streams.filter { $0.first != "/" }.map {
+            "tcp://" + $0
+        }
+        return (words.map { String($0) } + hosts + ports).filter { $0.contains("tcp://") }
+    }
+
+    private static func settings(
+        of service: SystemdUnit
+    ) -> (words: [Substring], path: String, hosts: [String]) {
         let words = service["ExecStart"].split { " =".contains($0) }
         let path =
             words.drop { $0 != "--config-file" }.dropFirst().first.map { String($0) }
             ?? "/etc/docker/daemon.json"
         let text = SavedText.text((try? TextFile.bytes(path: path, bytesMax: 1 << 20)) ?? [])
         let hosts = ((try? JSONValue(parsing: text))?["hosts"]).list.compactMap(\.stringValue)
+        return (words, path, hosts)
+    }
+
+    /// dockerd refuses to start with both `-H` and `hosts`, so the advice depends on which one it has.
+    private static func checkHosts(
+        of service: SystemdUnit,
+        _ socket: SystemdUnit
+    ) throws(CommandFailure) {
+        let (words, path, hosts) = settings(of: service)
         let problem = "dockerd does not get \(DockerSocket.path) from docker.socket"
         let isOwn = { (host: String) in
             host == "unix://" || DockerSocket.paths.contains { host == "unix://" + $0 }
