@@ -5,42 +5,10 @@
 # Then node1 has the newest, with containerd's image store.
 # With ROLE=manager all three are managers; that needs DOCKERD=system, because only node1 is unlocked.
 # shellcheck disable=SC2016 # The containers expand the variables of their commands.
-declare root waggle work
-declare -a engines inits
-
-mkdir "$work"/{bin,runs}
-ln -s "$waggle" "$work/bin/waggle"
-ln -s "$PWD/systemctl" "$(command -v docker)" "$work/bin/"
-tools=$work/bin:$PATH lock=--autolock
-[ "${DOCKERD:-}" != system ] || tools=$work/bin:/usr/sbin:/usr/bin:/sbin:/bin lock=
-echo "dockerd: $(PATH=$tools dockerd --version)"
-
-inside() { nsenter -t "${inits[$1]}" --mount --net --uts --pid env -u DOCKER_HOST "PATH=$tools" "${@:2}"; }
-docker() { inside 1 docker "$@"; }
-
-mkdir -p "$work"/box/{bin,www/cgi-bin}
-cp /bin/busybox "$work/box/bin/"
-for applet in sh cat httpd wget sleep nslookup; do ln -s busybox "$work/box/bin/$applet"; done
-printf '#!/bin/sh\nrow=$(wget -qO- http://db/row) && printf "\\n%%s\\n" "$row"\n' > "$work/box/www/cgi-bin/row"
-chmod +x "$work/box/www/cgi-bin/row"
-tar -C "$work/box" -cf "$work/box.tar" .
-
-trap 'kill -KILL "${inits[@]}" "${engines[@]}"; wait 2> /dev/null; rm -rf "$work"' EXIT
-for n in 1 2 3; do
-    mkdir -p "$work/$n/files"
-    [ "$n$lock" != 1--autolock ] || ln -s "$root/.build-tools/newest" "$work/1/newest"
-    ln -s waggle.log "$work/$n/log"
-    echo '{"insecure-registries": ["192.0.2.254:5000"], "default-address-pools": [{"base": "192.168.208.0/20", "size": 24}]}' > "$work/$n/daemon.json"
-    unshare --mount --net --uts --pid --fork --mount-proc --kill-child ./machine "node$n" "$work/$n" 2> /dev/null &
-    eventually "node$n has booted" test -e "$work/$n/booted"
-    inits[n]=$(pgrep -P $!)
-    ip link add "port$n" up master lan type veth peer name eth0 netns "${inits[n]}"
-    printf '%s\n' "address add 192.0.2.$n/24 dev eth0" 'link set eth0 up' | inside "$n" ip -batch -
-    inside "$n" systemctl restart waggle.service
-    inside "$n" systemctl start docker.service
-    inside "$n" docker import "$work/box.tar" box > /dev/null
-    inside "$n" docker tag box 192.0.2.254:5000/private
-done
+declare work lock
+declare -a engines import join
+# shellcheck source=/dev/null
+source machines.sh
 
 # A registry that notes the passwords that it is sent, and has no image.
 cat > "$work/registry" << END
@@ -85,11 +53,6 @@ docker swarm update --snapshot-interval 10000 > /dev/null
 printf 'late\r\n\0' | docker secret create late - > /dev/null
 check "a container is attached" inside 2 docker run -d --stop-signal KILL --name tool --network shop --network-alias helper box httpd -f -h /bin
 
-# Where each task runs: `db.1 node2`.
-places() { docker service ps -f desired-state=running --format '{{.Name}} {{.Node}} {{.CurrentState}}' "$@" | grep Running | cut -d' ' -f1,2 | sort; }
-runs() { [ "$(places "${@:2}" | wc -l)" -eq "$1" ]; }
-# Runs a command in a task: in_task NAME NODE COMMAND...
-in_task() { inside "${2#node}" docker exec "$(inside "${2#node}" docker ps -q -f "name=$1.")" "${@:3}"; }
 rows() { places db shard | while read -r task node; do echo "$task $node $(in_task "$task" "$node" cat /data/row)"; done; }
 answers() { for n in 1 2 3; do [ "$(get -m 1 "192.0.2.$n:8080/cgi-bin/row")" = db.1 ] || return; done; }
 eventually "all tasks run" runs 10 db shard files front zoned fixed
@@ -103,22 +66,6 @@ specs_before=$(specs)
 voters() { docker node ls --format '{{.Hostname}} {{.ManagerStatus}}' | grep -E 'Leader|Reachable' | cut -d' ' -f1 | xargs; }
 voters_before=$(voters)
 
-# Saves the swarm to a file of this name, and puts the other nodes' token into another.
-save() {
-    check "the swarm is saved" inside 1 waggle import save "$work/$1" --key-file "$work/key"
-    grep -o 'SWMTKN-[^ ]*' "$work/output" | sort -u > "$work/token"
-}
-import=(waggle setup --yes --import "$work/swarm" --key-file "$work/key")
-join=(waggle setup --yes --join "$work/token" 192.0.2.1:2377)
-start_joining() {
-    joining=()
-    for n; do
-        inside "$n" "${join[@]}" &> "$work/$n/setup" &
-        joining+=($!)
-        eventually "node$n waits for the manager" grep -q '^Waiting' "$work/$n/setup"
-    done
-}
-have_joined() { for pid in "${joining[@]}"; do wait "$pid" || { cat "$work"/?/setup; return 1; }; done; }
 has_moved() {
     eventually "every node answers from the database" answers
     eventually "all tasks run" runs 10 db shard files front zoned fixed
@@ -146,7 +93,9 @@ check "node2 has connected its container" prints 'container tool: connected' cat
 has_moved
 kill "$asking"
 unset 'engines[-1]'
-echo "figure: requests failed for $(awk 'NR > 1 && $1 - last > most { most = $1 - last } { last = $1 } END { printf "%.1f", most }' "$work/answers") s of the cut-over"
+gap=$(awk 'NR > 1 && $1 - last > most { most = $1 - last } { last = $1 } END { printf "%.1f", most }' "$work/answers")
+echo "figure: requests failed for $gap s of the cut-over${GOAL:+ (goal: at most $GOAL)}"
+[ -z "${GOAL:-}" ] || check "that meets the goal" awk "BEGIN { exit !($gap <= $GOAL) }"
 
 check "Waggle answers" prints Waggle docker version
 eventually "the same nodes are managers" prints "^$voters_before\$" voters
@@ -166,19 +115,20 @@ read -r task node < <(places chosen)
 check "that secret is the same" cmp <(printf 'late\r\n\0') <(in_task "$task" "$node" cat /run/secrets/late)
 check "the container reaches the database" prints db.1 inside 2 docker exec tool wget -qO- db/row
 check "and has its alias" in_task front node1 wget -qO /dev/null helper/busybox
-check "the import can be repeated" prints 'service db: exists' inside 1 "${import[@]}"
+check "an object is removed" docker config rm note
+check "the import can be repeated" prints 'imported before' inside 1 "${import[@]}"
+check "and does not bring it back" not docker config inspect note
 check "so can the join" prints 'in a swarm already' inside 2 "${join[@]}"
 
 # The way back.
 check "a plain undo leaves the swarm parked" prints 'stays parked' inside 3 waggle setup --undo --yes
 check "dockerd is in no swarm" prints inactive inside 3 docker info -f '{{.Swarm.LocalNodeState}}'
-joining=()
-for n in 1 2 3; do
-    inside "$n" waggle setup --undo --unpark --yes &> "$work/$n/setup" &
-    joining+=($!)
-done
+check "replicas that Docker would mix up are a loss" refuses 'accept shard' inside 1 waggle setup --undo --unpark --yes
+go_back --accept shard
 check "all nodes go back" have_joined
-[ -z "$lock" ] || check "the manager is unlocked" docker swarm unlock < "$work/unlock"
+check "Waggle's state is parked" test -s "$work"/1/docker/waggle.parked-*/member.json
+eventually "the database has its data" answers
+check "the container reaches it" prints db.1 inside 2 docker exec tool wget -qO- db/row
 ready() { docker node ls | grep -c Ready; }
 eventually "Docker's swarm has its nodes" prints '^3$' ready
 check "Docker answers" not prints Waggle docker version
@@ -197,16 +147,22 @@ check "a container is attached on node3" inside 3 docker run -d --stop-signal KI
 rm "$work/swarm"
 save swarm
 start_joining 2
+inside 3 env INTERRUPT='start docker.socket' "${join[@]}" &> "$work/3/setup" &
+killed=$!
 check "the import is killed before it parks" not inside 1 env INTERRUPT=reset-failed "${import[@]}"
 check "and again after it" not inside 1 env INTERRUPT=enable "${import[@]}"
-check "it continues" inside 1 "${import[@]}"
-check "node3's join is killed" not inside 3 env INTERRUPT='start docker.socket' "${join[@]}"
+inside 1 "${import[@]}" &> "$work/1/setup" &
+joining+=($!)
+check "node3's join is killed" not wait "$killed"
+eventually "the import continues" grep 'service db: created' "$work/1/setup"
+eventually "node3 is a problem" refuses 'node3 has not moved' inside 1 waggle doctor --socket /run/docker.sock
 # As for a node that joins before the import has come to the networks.
 check "a network is missing" docker network rm spare
 inside 3 waggle setup --yes --join - 192.0.2.1:2377 < "$work/token" &> "$work/3/setup" &
 joining+=($!)
 eventually "the join continues with the token from its input, and misses the network" grep 'spare not found' "$work/3/setup"
-check "the import creates it" prints 'network spare: created' inside 1 "${import[@]}"
+check "the import creates it" prints 'network spare: created' \
+    inside 1 waggle import create "$work/swarm" --key-file "$work/key" --socket /run/docker.sock
 check "the others have joined" have_joined
 has_moved
 check "the container runs" prints true inside 3 docker inspect -f '{{.State.Running}}' early
