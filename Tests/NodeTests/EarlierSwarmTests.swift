@@ -14,14 +14,15 @@ struct EarlierSwarmTests {
         try node.folder.write("key", String(repeating: "\u{7}", count: 32))
     }
 
-    private func expectHomesAndBuilds(on node: Node) async throws {
+    /// The nodes that run have other hostnames than in the fixture.
+    private func expectHomesAndBuilds(on node: Node, worker: String = "n2") async throws {
         var rows: [String] = []
         let isListed = try await eventually {
             rows = try await node.waggle("volume ls").lines.dropFirst()
                 .map { $0.split(separator: " ").joined(separator: " ") }
-            return rows.count == 2 && rows[0].hasPrefix("db.1 data node2 ")
-                && rows[0].hasSuffix("pinned outdated on node1")
-                && rows[1] == "gone.1 kept node1 unused -"
+            return rows.count == 2 && rows[0].hasPrefix("db.1 data \(worker) ")
+                && rows[0].hasSuffix("pinned outdated on n1")
+                && rows[1] == "gone.1 kept n1 unused -"
         }
         #expect(isListed, "\(rows)")
         let web = try await docker("services/web", on: node)
@@ -57,7 +58,7 @@ struct EarlierSwarmTests {
                 "restore", "\(Self.folder)/15/backup", "--key-file", keyFile(of: node),
             ])
             try #require(outcome.status == 0, "\(outcome)")
-            try await expectHomesAndBuilds(on: node)
+            try await expectHomesAndBuilds(on: node, worker: "node2")
         }
     }
 

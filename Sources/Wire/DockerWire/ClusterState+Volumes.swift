@@ -34,13 +34,16 @@ extension ClusterState {
                 + (copies[use.name] ?? [])
             for copy in all
             where copy.node != node && copy.mark.data == use.data && copy.mark.kind != .remote {
+                let hostname = self.node(copy.node)?.hostname ?? copy.hostname
                 let kind = copy.mark.isBarred ? "\(copy.mark.kind)" : "earlier"
                 if let known = others.firstIndex(where: {
-                    $0.node == copy.hostname && $0.kind == kind
+                    $0.node == hostname && $0.kind == kind
                 }) {
                     others[known].volumes.append(use.name)
                 } else {
-                    others.append((copy.hostname, kind, [use.name]))
+                    others.append(
+                        (hostname, kind, [use.name])
+                    )
                 }
             }
         }

@@ -20,8 +20,8 @@ package struct HomeTable: Equatable, Sendable {
     }
 
     /// The homes that have one of these volumes; `slot`: nil for any.
-    func sharing(_ names: [String], slot: UInt64? = nil) -> [Home] {
-        names.flatMap { volume in
+    func sharing(_ sources: [String], slot: UInt64? = nil) -> [Home] {
+        sources.flatMap { volume in
             byVolume.keys(from: Pair(volume, Pair(slot ?? 0, ""))) {
                 $0.first == volume && $0.second.first == slot ?? $0.second.first
             }
@@ -30,8 +30,8 @@ package struct HomeTable: Equatable, Sendable {
     }
 
     /// The nodes on which one of these volumes is outdated or being moved.
-    func bars(of names: [String]) -> [(node: NodeID, home: ServiceSlot)] {
-        names.flatMap { volume in
+    func bars(of sources: [String]) -> [(node: NodeID, home: ServiceSlot)] {
+        sources.flatMap { volume in
             bars.keys(from: Pair(volume, Pair(.none, ServiceSlot(service: "", slot: 0)))) {
                 $0.first == volume
             }
