@@ -109,6 +109,8 @@ package final class DataPlane: Sendable {
     package func removeAll() async throws(OverlayProblem) {
         let problems = await submit { state in
             (state.tables, state.held) = (OverlayTables(), [:])
+            // While services are unknown, the published ports of an earlier run would stay.
+            state.tables.services = .init()
             // The last look at the kernel may be older than the namespace of the mesh.
             state.repair = .all
         }
