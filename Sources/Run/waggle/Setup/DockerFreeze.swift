@@ -72,8 +72,10 @@ struct DockerFreeze {
         isAlone: Bool
     ) async throws {
         guard var spec = service["Spec"], let name = SwarmSpecs.name(of: spec),
-            let count = facts["runs \(name)"].flatMap({ Int($0) }),
-            tasks.count(where: { $0["Status"]?["State"] == "running" }) < count
+            case let count = facts["runs \(name)"].flatMap({ Int($0) }) ?? 0,
+            // One that was down must not start without its data either.
+            tasks.count(where: { $0["Status"]?["State"] == "running" })
+                < max(count, min(tasks.count, 1))
         else { return }
         let constraint =
             isAlone || spec["Mode"]?["Replicated"] == nil
@@ -84,7 +86,7 @@ struct DockerFreeze {
             )
         }
         // Its restart policy would leave it down.
-        if spec["TaskTemplate"]?["RestartPolicy"]?["Condition"] ?? "any" != "any" {
+        if count > 0, spec["TaskTemplate"]?["RestartPolicy"]?["Condition"] ?? "any" != "any" {
             let forced = spec["TaskTemplate"]?["ForceUpdate"]?.intValue ?? 0
             spec["TaskTemplate"]?["ForceUpdate"] = .integer(forced &+ 1)
         }

@@ -127,6 +127,8 @@ check "replicas that Docker would mix up are a loss" refuses 'accept shard' insi
 go_back --accept shard
 check "all nodes go back" have_joined
 check "Waggle's state is parked" test -s "$work"/1/docker/waggle.parked-*/member.json
+check "no rule of Waggle's is left" not prints waggle inside 1 nft list tables
+check "the database is kept at its data" prints node.hostname== docker service inspect db
 eventually "the database has its data" answers
 check "the container reaches it" prints db.1 inside 2 docker exec tool wget -qO- db/row
 ready() { docker node ls | grep -c Ready; }
