@@ -76,7 +76,9 @@ extension ImageStore {
                 builds.append(build)
             }
         }
-        return ManagerImage(builds.isEmpty ? .missing : origin, builds, created: image.created)
+        guard builds.isEmpty else { return ManagerImage(origin, builds, created: image.created) }
+        let isPulled = !question.isLocal && [.registry, .traced].contains(origin)
+        return ManagerImage(isPulled ? .registry : .missing, [], created: image.created)
     }
 
     private func origin(

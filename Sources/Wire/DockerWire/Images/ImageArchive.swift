@@ -110,7 +110,7 @@ package struct ImageArchive: Sendable {
 
     /// The files of a whole archive, by the names under which they were passed on.
     package struct Contents: Hashable, Sendable {
-        /// The configuration's digest, in hexadecimal.
+        /// The configuration's digest, in hexadecimal; empty if a scan has found only the sources.
         package let digest: String
         package let configuration: String
         /// From the lowest up; nil for one that the archive lacks.
@@ -128,6 +128,10 @@ package struct ImageArchive: Sendable {
         }
         let name = resolved(manifest["Config"])
         guard let digest = digests[name], let configuration = files[name] else {
+            // containerd's store cannot save a pulled image whose layers it had unpacked before.
+            if case .scan = use, !sources.isEmpty {
+                return Contents(digest: "", configuration: "", layers: [], sources: sources)
+            }
             throw TarReader.Fault("the archive has no image")
         }
         let layers = (manifest["Layers"]?.arrayValue ?? []).map { files[resolved($0)] }
