@@ -106,6 +106,7 @@ struct StepRunner: Sendable {
             : try own.container(mode: mode, files)
         if let first = networks.first { body = own.placing(body, on: first) }
         if own.spec.build != nil {
+            body["Labels"]?[ContainerLabel.imageName] = .string(own.spec.image)
             body["Image"] = .string(try await hooks.machine.findBuild(own.spec, engine))
         }
         let whole = try await hooks.adjust(engine.isPodman ? Podman.body(body) : body, task, engine)

@@ -23,7 +23,7 @@ extension LocalContainers {
 
     /// An entry of `docker system df`.
     private static func describe(used container: JSONValue) -> JSONValue? {
-        isPause(container) ? nil : SocketMounts.restore(GateLabel.restore(container))
+        isPause(container) ? nil : container.restored
     }
 
     /// The reply to `docker system df`; API 1.52 has moved its containers to `ContainerUsage`.
@@ -40,7 +40,7 @@ extension LocalContainers {
 
     /// An entry of `docker ps`; `exposed`: the ports of its image.
     func describe(listed container: JSONValue, pause: JSONValue?, exposed: [String]) -> JSONValue {
-        var container = SocketMounts.restore(GateLabel.restore(container))
+        var container = container.restored
         let state = container["State"]?.stringValue ?? ""
         let isRunning = ["running", "paused"].contains(state)
         guard var own = description(of: container, pause: pause, isRunning: isRunning) else {
@@ -56,7 +56,7 @@ extension LocalContainers {
 
     /// The reply to `docker inspect`; `pause`: inspected too.
     package func describe(inspected container: JSONValue, pause: JSONValue?) -> JSONValue {
-        var container = SocketMounts.restore(GateLabel.restore(container))
+        var container = container.restored
         let isRunning = container["State"]?["Running"] == true
         guard var own = description(of: container, pause: pause, isRunning: isRunning) else {
             return container

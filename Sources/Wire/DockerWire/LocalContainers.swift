@@ -21,6 +21,11 @@ package struct LocalContainers: Sendable {
     package func describe(event: JSONValue) -> JSONValue? {
         var event = event
         event["Actor"]?["Attributes"]?[ContainerLabel.gate] = nil
+        if let name = event["Actor"]?["Attributes"]?[ContainerLabel.imageName] {
+            event["Actor"]?["Attributes"]?[ContainerLabel.imageName] = nil
+            event["Actor"]?["Attributes"]?["image"]?.renameBuild(to: name)
+            event["from"]?.renameBuild(to: name)
+        }
         // Docker has no event about the network `none` for a container on the swarm's networks.
         let attributes = event["Actor"]?["Attributes"]
         if attributes?["name"] == "none",
@@ -59,6 +64,22 @@ package struct LocalContainers: Sendable {
 }
 
 extension JSONValue {
+    /// A container, listed or inspected, as its user has described it.
+    var restored: JSONValue {
+        var container = SocketMounts.restore(GateLabel.restore(self))
+        guard let name = containerLabels?[ContainerLabel.imageName] else { return container }
+        container["Labels"]?[ContainerLabel.imageName] = nil
+        container["Config"]?["Labels"]?[ContainerLabel.imageName] = nil
+        container["Image"]?.renameBuild(to: name)
+        container["Config"]?["Image"]?.renameBuild(to: name)
+        return container
+    }
+
+    /// `docker commit` copies the label to images of other names, which stay.
+    fileprivate mutating func renameBuild(to name: JSONValue) {
+        if stringValue?.hasPrefix(ImageBuild.tagPrefix) == true { self = name }
+    }
+
     /// The labels of a container, listed or inspected; podman's lists have a `Config` of null.
     var containerLabels: JSONValue? { self["Config"]?["Labels"] ?? self["Labels"] }
 }

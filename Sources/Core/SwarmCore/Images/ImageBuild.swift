@@ -42,6 +42,9 @@ package struct ImageBuild: Hashable, Comparable, Sendable, CustomStringConvertib
     /// As `docker image ls` shortens an id.
     package var shortDigest: String { String(digest.prefix(12)) }
 
+    /// Of the tags that builds have on nodes; no registry can have this name (RFC 6761).
+    package static let tagPrefix = "waggle.invalid/"
+
     /// Orders builds by their digests.
     package static func < (left: Self, right: Self) -> Bool { left.description < right.description }
 }

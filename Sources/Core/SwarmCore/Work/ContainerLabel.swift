@@ -8,6 +8,8 @@ package enum ContainerLabel {
     package static let taskName = "com.docker.swarm.task.name"
     /// What was changed so that the container waits at the gate, in JSON; users never see it.
     package static let gate = "waggle.gate"
+    /// The name of the image in its task's spec, if the engine knows it by a tag of Waggle's; users never see it.
+    package static let imageName = "waggle.image.name"
     /// Users set it to `engine` to mount the engine's socket instead of Waggle's.
     package static let socket = "waggle.socket"
     /// The sources that the user wrote for mounts of the socket, by target, in JSON.

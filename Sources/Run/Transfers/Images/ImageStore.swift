@@ -11,9 +11,6 @@ import Waiting
 ///
 /// Each build of a service has a tag of Waggle's, also on its builder. Other images are only read.
 package final class ImageStore: Sendable {
-    /// No registry can have this name (RFC 6761), so nothing ever pulls a copy's tag.
-    private static let copyPrefix = "waggle.invalid/"
-
     /// What is known of an image's id.
     private struct Facts {
         var layers: [String]?
@@ -60,12 +57,12 @@ package final class ImageStore: Sendable {
         let last = ImageName(name).repository.split(separator: "/").last ?? ""
         let words = last.prefix(64).split { !($0.isASCII && ($0.isLowercase || $0.isNumber)) }
         return
-            "\(copyPrefix)\(words.isEmpty ? "image" : words.joined(separator: "-")):\(build.digest)"
+            "\(ImageBuild.tagPrefix)\(words.isEmpty ? "image" : words.joined(separator: "-")):\(build.digest)"
     }
 
     /// The digest in the tag of a copy; nil for any other tag.
     private static func digest(inTag tag: String) -> String? {
-        tag.hasPrefix(copyPrefix)
+        tag.hasPrefix(ImageBuild.tagPrefix)
             ? ImageBuild.digest(in: "sha256:\(tag.split(separator: ":").last ?? "")") : nil
     }
 
