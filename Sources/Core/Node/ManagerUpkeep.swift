@@ -18,7 +18,7 @@ package struct ManagerUpkeep: Sendable {
         /// Send this machine's calendar to the leader, and then an empty request, whose time is the
         /// swarm's.
         case compareClocks
-        /// Issue this node's certificate: no other node accepts its expired one.
+        /// Issue this node's certificate: no other node accepts one that is outside its dates.
         case renewCertificate
     }
 
@@ -47,7 +47,9 @@ package struct ManagerUpkeep: Sendable {
         /// Before the same chores are done again.
         static let repetition: UInt64 = 200
         static let clocks: UInt64 = 3_600_000
-        static let renewal: UInt64 = 60_000
+        /// The same while this machine's clock differs from the swarm's calendar.
+        static let wrongClocks: UInt64 = 20_000
+        static let renewal: UInt64 = 10_000
     }
 
     /// The chores that were begun last.
@@ -66,8 +68,8 @@ package struct ManagerUpkeep: Sendable {
     private var lastLook = Moment.zero
     private var round: Round
     private var settings: [Setting] = []
-    /// The leader with which clocks were compared, and when that is due again.
-    private var clocks: (leader: RaftID, until: Moment)?
+    /// The leader with which clocks were compared, and when.
+    private var clocks: (leader: RaftID, at: Moment)?
     /// An expired certificate is not issued again before.
     private var nextRenewal = Moment.zero
     /// The unlock key that the files need; nil until the first change has completed them.
@@ -87,6 +89,11 @@ package struct ManagerUpkeep: Sendable {
 
     mutating func noteChange() {
         nextLook = min(nextLook, lastLook.advanced(milliseconds: Rules.pause))
+    }
+
+    mutating func noteClockStep() {
+        clocks = nil
+        noteChange()
     }
 
     /// Whether a look is due.
@@ -114,7 +121,7 @@ package struct ManagerUpkeep: Sendable {
         }
         round = Round(number: round.number + 1, chores: chores, isRunning: true, began: now)
         if let leader = view.leader, chores.contains(.compareClocks) {
-            clocks = (leader, now.advanced(milliseconds: Rules.clocks))
+            clocks = (leader, now)
         }
         if chores == [.renewCertificate] { nextRenewal = now.advanced(milliseconds: Rules.renewal) }
         return outputs + [.manage(round.number, chores)]
@@ -174,16 +181,29 @@ package struct ManagerUpkeep: Sendable {
             isLeading: view.isLeading
         )
         if !registration.isEmpty { return [.propose(registration)] }
-        if leader != own {
-            return clocks.map { $0.leader == leader && now < $0.until } ?? false
-                ? [] : [.compareClocks]
-        }
+        let comparison: [Chore] = areClocksDue(view, context, at: now) ? [.compareClocks] : []
+        if leader != own { return comparison }
         guard view.isLeading else { return [] }
         if context.demotesOthers, case let others = state.otherManagers(than: node), !others.isEmpty
         {
             return [.propose(others.map(\.demotion))]
         }
-        return roles(view, at: context.time) + (state.isRootRotated ? [.finishRotation] : [])
+        return comparison + roles(view, at: view.time)
+            + (state.isRootRotated ? [.finishRotation] : [])
+    }
+
+    /// The leader's hourly request also records for how long managers have run.
+    private func areClocksDue(_ view: ManagerView, _ context: Context, at now: Moment) -> Bool {
+        let hasCalendar = view.state.rulesVersion >= .calendar
+        if view.isLeading, !hasCalendar { return false }
+        guard let clocks, clocks.leader == view.leader else { return true }
+        let isWrong =
+            hasCalendar
+            && view.state.calendar.date(at: view.time).differs(
+                from: context.time,
+                byOver: SwarmTime.tolerance
+            )
+        return now.milliseconds(since: clocks.at) >= (isWrong ? Rules.wrongClocks : Rules.clocks)
     }
 
     private func roles(_ view: ManagerView, at time: Timestamp) -> [Chore] {

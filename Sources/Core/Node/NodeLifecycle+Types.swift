@@ -151,6 +151,8 @@ package struct NodeLog: Hashable, Sendable {
 package struct ManagerView: Sendable {
     package var log: LogIdentity
     package var state = ClusterState()
+    /// The swarm's time.
+    package var time = Timestamp.zero
     /// Whether it leads and has applied all that was committed before.
     package var isLeading = false
     package var leader: RaftID?

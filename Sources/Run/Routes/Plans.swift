@@ -43,8 +43,12 @@ package final class Plans: Sendable {
             guard let plan = plans.withLock({ $0.removeValue(forKey: id) }) else { throw Self.gone }
             return .json(
                 await onThread {
-                    PlanReport(before: plan.before, after: plan.store.state, at: .now)
-                        .json(refused: plan.refused)
+                    PlanReport(
+                        before: plan.before,
+                        after: plan.store.state,
+                        at: plan.before.calendar.time(at: .now)
+                    )
+                    .json(refused: plan.refused)
                 }
             )
         default: return RouteError.notFound(request.path).response
@@ -115,7 +119,8 @@ package final class Plans: Sendable {
         if commands.isEmpty { return [] }
         let outcomes = plans.withLock { all in
             let version = Version((all[id]?.store.state.applied.raw ?? 0) + 1)
-            return try? all[id]?.store.apply(commands, at: Stamp(version: version, time: .now))
+            let time = all[id]?.before.calendar.time(at: .now) ?? .now
+            return try? all[id]?.store.apply(commands, at: Stamp(version: version, time: time))
         }
         guard let outcomes else { throw Self.gone }
         return outcomes

@@ -37,7 +37,7 @@ package final class Leadership: Sendable {
     ///
     /// `isAlone`: whether this manager is the only voter.
     package func handle(_ store: ClusterStore, leaderTerm: Term?, isAlone: Bool = true) {
-        let wasAlone = clock.note(store.state, isAlone: isAlone)
+        let wasAlone = clock.note(store.state, isAlone: isAlone, isLeading: leaderTerm != nil)
         inbox.handle(store, leaderTerm)
         if isAlone, !wasAlone { inbox.reported(.calendar(.now)) }
     }
@@ -71,6 +71,14 @@ package final class Leadership: Sendable {
         thread.withLock { $0.take() }?.join()
     }
 
+    /// The swarm's time, as far as this manager knows it.
+    package var time: Timestamp { clock.time }
+
+    /// Lets the swarm's calendar follow this machine's clock, if no other manager votes.
+    package func followOwnClock() {
+        if clock.known.isAlone { inbox.reported(.calendar(.now)) }
+    }
+
     /// An entry without commands, which tells the leader this machine's calendar.
     package static var calendarEntry: [UInt8] { CommandBatch([], at: .now).wireBytes }
 
@@ -86,7 +94,9 @@ package final class Leadership: Sendable {
             throw .rules(version, newest: .newest)
         }
         let time = clock.time
-        if isForwarded, let agreed = SwarmTime.agreed(batch.time, .now, after: time) {
+        if isForwarded,
+            let agreed = clock.known.agreed(.now, batch.time, isDate: batch.isDate, at: time)
+        {
             inbox.reported(.calendar(agreed))
         }
         batch.time = time
@@ -110,7 +120,6 @@ final class LeaderClock: Sendable {
     private struct State {
         var leaderTerm: ClusterClock?
         var known = SwarmTime()
-        var isAlone = true
     }
 
     private let state = Mutex(State())
@@ -122,12 +131,15 @@ final class LeaderClock: Sendable {
         }
     }
 
+    var known: SwarmTime { state.withLock { $0.known } }
+
     /// Returns whether the manager was alone before.
-    func note(_ applied: ClusterState, isAlone: Bool) -> Bool {
+    func note(_ applied: ClusterState, isAlone: Bool, isLeading: Bool) -> Bool {
         state.withLock { state in
-            state.known.note(applied, isAlone: isAlone, at: Clock.now())
-            defer { state.isAlone = isAlone }
-            return state.isAlone
+            defer {
+                state.known.note(applied, isAlone: isAlone, isLeading: isLeading, at: Clock.now())
+            }
+            return state.known.isAlone
         }
     }
 

@@ -8,7 +8,7 @@ extension Cluster {
 
     /// Without tokens and keys, as in `/info`.
     func writeInfo(to out: inout ObjectWriter, authority: NodeDescription.TLS?) {
-        out.begin(id, meta)
+        out.begin(id, calendar.dated(meta))
         out.add("Spec", spec.json)
         out.add("TLSInfo", authority?.json ?? [:])
         out.add("RootRotationInProgress", .bool(rootCA.rotation != nil))

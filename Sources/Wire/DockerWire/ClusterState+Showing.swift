@@ -26,6 +26,14 @@ extension ClusterState {
         {
             service.updateStatus?.message = why
         }
+        service.meta = calendar.dated(service.meta)
+        if let status = service.updateStatus {
+            service.updateStatus?.startedAt = status.startedAt.map(calendar.date)
+            service.updateStatus?.completedAt = status.completedAt.map(calendar.date)
+        }
+        if let last = service.jobStatus?.lastExecution {
+            service.jobStatus?.lastExecution = calendar.date(at: last)
+        }
         service.spec = shown(service.spec)
         service.previousSpec = service.previousSpec.map(shown)
         let all = service.endpoint?.virtualIPs ?? []
@@ -34,5 +42,25 @@ extension ClusterState {
             service.endpoint?.virtualIPs = ingress + all.filter { !ingress.contains($0) }
         }
         return service
+    }
+}
+
+extension SwarmCalendar {
+    /// The object with dates instead of the swarm's times.
+    func dated<Object>(_ object: Object, _ meta: WritableKeyPath<Object, Meta>) -> Object {
+        var new = object
+        new[keyPath: meta] = dated(object[keyPath: meta])
+        return new
+    }
+
+    /// When the task got its state: by its node's clock, unless that was far ahead.
+    func date(ofStatus task: SwarmTask) -> Timestamp {
+        let status = task.status
+        if status.time == .zero { return date(at: task.meta.createdAt) }
+        guard status.appliedBy != nil, status.time != status.appliedAt else {
+            return date(at: status.time)
+        }
+        let applied = date(at: status.appliedAt)
+        return status.time.duration(since: applied) > .seconds(60) ? applied : status.time
     }
 }

@@ -92,7 +92,7 @@ extension DockerCall {
             else { return false }
             return true
         }
-        let ours = networks.map { $0.json(request.version) }
+        let ours = networks.map { state.calendar.dated($0, \.meta).json(request.version) }
         let isManager = node.membership == .manager
         return .merge(
             EngineMerge(patience: Self.patience, commands: []) { engine, _ in
@@ -119,7 +119,7 @@ extension DockerCall {
         }
         // The engine shows its own network of that name, as far as the client does not insist.
         if found.spec.isPredefined, scope != "swarm" { return engineNetwork }
-        let json = found.json(
+        let json = state.calendar.dated(found, \.meta).json(
             request.version,
             node.membership == .manager ? NetworkMembers(of: found, in: state) : nil,
             containers: node.containers.members(of: found.id),
@@ -181,7 +181,10 @@ extension DockerCall {
         // Without a leader, only the engine's networks are pruned, as in Docker.
         let networks = (node.hasLeader ? state.allNetworks : []).filter { network in
             network.isListed && !network.spec.isIngress && isUnused(network)
-                && filter.admits(network.spec.annotations.labels, created: network.meta.createdAt)
+                && filter.admits(
+                    network.spec.annotations.labels,
+                    created: state.calendar.date(at: network.meta.createdAt)
+                )
         }
         let names = networks.map(\.name)
         return .merge(

@@ -54,7 +54,7 @@ extension DockerCall {
     }
 
     private func json(_ other: Node) -> JSONValue {
-        other.json(manager: node.managers.first { $0.id == other.id })
+        state.calendar.dated(other, \.meta).json(manager: node.managers.first { $0.id == other.id })
     }
 
     private func listNodes() throws(DockerFault) -> DockerAnswer {

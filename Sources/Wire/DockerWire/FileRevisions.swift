@@ -70,7 +70,10 @@ extension ClusterState {
     func shown(_ file: ClusterFile) -> ClusterFile {
         var annotations = file.annotations
         annotations.labels[FileRevisions.currentLabel] = nil
-        return file.with(annotations, current(file).content)
+        switch file.with(annotations, current(file).content) {
+        case .secret(let secret): return .secret(calendar.dated(secret, \.meta))
+        case .config(let config): return .config(calendar.dated(config, \.meta))
+        }
     }
 
     func revisions(of file: ClusterFile) -> [ClusterFile] {

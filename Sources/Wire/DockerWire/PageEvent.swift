@@ -25,9 +25,12 @@ package struct PageEvent: Sendable {
             case .home(let step): owner = step.new?.value.key.service
             default: break
             }
-            (self.time, isBad, service) = (written ?? time, isWarning, owner)
+            (self.time, isBad, service) = (
+                written.map(state.calendar.date) ?? time, isWarning, owner
+            )
             text = Self.sentence(change, line, details)
-        } else if let event = SwarmEvent(change, at: time), event.kind != "service",
+        } else if let event = SwarmEvent(change, by: state.calendar, at: time),
+            event.kind != "service",
             let text = Self.sentence(event)
         {
             (self.time, self.text, service) = (event.time, text, nil)

@@ -31,13 +31,17 @@ package struct SwarmEvent: Sendable {
     /// Returns nil if the change is not shown.
     ///
     /// `time`: when the change was applied, which counts for a removal.
-    package init?(_ change: Change, at time: Timestamp) {
+    package init?(
+        _ change: Change,
+        by calendar: SwarmCalendar = SwarmCalendar(),
+        at time: Timestamp
+    ) {
         switch change.content {
-        case .node(let step): self.init(step, "node", at: time)
-        case .service(let step): self.init(step, "service", at: time)
-        case .network(let step): self.init(step, "network", at: time)
-        case .secret(let step): self.init(step, "secret", at: time)
-        case .config(let step): self.init(step, "config", at: time)
+        case .node(let step): self.init(step, "node", calendar, at: time)
+        case .service(let step): self.init(step, "service", calendar, at: time)
+        case .network(let step): self.init(step, "network", calendar, at: time)
+        case .secret(let step): self.init(step, "secret", calendar, at: time)
+        case .config(let step): self.init(step, "config", calendar, at: time)
         case .cluster, .task, .home, .volume: return nil
         }
     }
@@ -45,6 +49,7 @@ package struct SwarmEvent: Sendable {
     private init?<Object: EventObject>(
         _ step: Change.Step<Object>,
         _ kind: String,
+        _ calendar: SwarmCalendar,
         at time: Timestamp
     ) {
         let old = step.old.flatMap { $0.value.hasEvents ? $0.value : nil }
@@ -54,7 +59,7 @@ package struct SwarmEvent: Sendable {
         self.kind = kind
         id = object.eventID
         name = object.eventName
-        self.time = new?.meta.updatedAt ?? time
+        self.time = new.map { calendar.date(at: $0.meta.updatedAt) } ?? time
         guard let old, let new else {
             differences = []
             return

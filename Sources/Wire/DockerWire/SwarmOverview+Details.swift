@@ -73,7 +73,7 @@ extension SwarmOverview {
             "state": .string(task.isLost(in: state) ? "unknown" : task.observed.name),
             "addresses": .strings(task.isLive ? addresses.map { "\($0.address)" } : []),
             "since": Self.seconds(
-                task.status.time == .zero ? task.meta.createdAt : task.status.time
+                state.calendar.date(ofStatus: task)
             ),
             "reason": .string(wait ?? task.shownProblem),
         ]

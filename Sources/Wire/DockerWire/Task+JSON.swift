@@ -25,7 +25,7 @@ struct TaskWriter {
             let addresses = place.addresses.map { $0.description }
             attachments.append(["Network": network, "Addresses": .strings(addresses)])
         }
-        var json = task.json(spec: spec, attachments: attachments)
+        var json = task.json(spec: spec, attachments: attachments, state.calendar)
         if let wait = buildWait(of: task) { json["Status"]?["Err"] = .string(wait) }
         return json
     }
@@ -38,23 +38,27 @@ struct TaskWriter {
 
     private mutating func network(_ id: NetworkID) -> JSONValue? {
         if let known = networks[id] { return known }
-        let network = state.network(id)?.attachmentJSON
+        let network = state.network(id).map { state.calendar.dated($0, \.meta).attachmentJSON }
         networks[id] = .some(network)
         return network
     }
 }
 
 extension SwarmTask {
-    fileprivate func json(spec: JSONValue, attachments: [JSONValue]) -> JSONValue {
+    fileprivate func json(
+        spec: JSONValue,
+        attachments: [JSONValue],
+        _ calendar: SwarmCalendar
+    ) -> JSONValue {
         var out = ObjectWriter()
-        out.begin(id, meta)
+        out.begin(id, calendar.dated(meta))
         out.add(ifAny: "Name", name)
         out.add("Labels", [:])
         out.add("Spec", spec)
         out.add(ifAny: "ServiceID", service?.description ?? "")
         out.add(ifAny: "Slot", dockerSlot)
         out.add(ifAny: "NodeID", node?.description ?? "")
-        out.add("Status", statusJSON)
+        out.add("Status", statusJSON(since: calendar.date(ofStatus: self)))
         out.add("DesiredState", .string(Names.taskState.name(desired)))
         out.add(ifAny: "NetworksAttachments", attachments)
         out.add(ifAny: "GenericResources", genericResources.map { $0.json })
@@ -63,9 +67,8 @@ extension SwarmTask {
         return out.value
     }
 
-    private var statusJSON: JSONValue {
+    private func statusJSON(since time: Timestamp) -> JSONValue {
         var out = ObjectWriter()
-        let time = status.time == .zero ? meta.createdAt : status.time
         out.add("Timestamp", .time(nanoseconds: time.nanoseconds))
         out.add("State", .string(Names.taskState.name(observed)))
         out.add(ifAny: "Message", status.message)

@@ -9,6 +9,7 @@ package struct ScheduledJob {
     private let service: Service
     private let schedule: Schedule
     private let zone: TimeZoneRule
+    private let calendar: SwarmCalendar
     /// The tasks of all runs that the history has.
     private let runs: [Shared<SwarmTask>]
     /// Those of the current run.
@@ -27,6 +28,7 @@ package struct ScheduledJob {
         var zone = labels[ServiceLabel.zoneRule].flatMap { TimeZoneRule($0) } ?? .utc
         zone.exceptions = ZoneChanges(labels[ServiceLabel.zoneChanges] ?? "")
         self.zone = zone
+        calendar = state.calendar
         let iteration = service.jobStatus?.iteration ?? .zero
         runs = state.sharedTasks(of: service.id).filter {
             $0.value.jobIteration?.raw ?? 0 >= Self.firstIteration
@@ -52,7 +54,7 @@ package struct ScheduledJob {
         }
     }
 
-    /// The last run, also if the job was changed afterwards.
+    /// The last run with its date, also if the job was changed afterwards.
     package var lastRun: (start: Timestamp, hasFailed: Bool)? {
         let newest = runs.compactMap(\.value.jobIteration).max()
         let rows = runs.filter { $0.value.jobIteration == newest }
@@ -60,19 +62,22 @@ package struct ScheduledJob {
         let places =
             lastStart == nil
             ? TaskSlot.places(rows, byNode: service.spec.mode == .globalJob) : places
-        return (start, !isRunning && places.contains { $0.tasks.last?.value.observed != .complete })
+        return (
+            calendar.date(at: start),
+            !isRunning && places.contains { $0.tasks.last?.value.observed != .complete }
+        )
     }
 
     var hasTasks: Bool { !places.isEmpty }
 
-    /// When the next run is due, if the last one has ended by then.
+    /// The date at which the next run is due, if the last one has ended by then.
     ///
     /// Times that passed during the last run are skipped. After an outage this is in the past, and
     /// the one run that follows moves it to the future.
     package var nextStart: Timestamp? {
         let ends = places.compactMap { $0.tasks.last?.value.status.appliedAt }
         let since = (ends + [service.jobStatus?.lastExecution ?? .zero]).max() ?? .zero
-        return schedule.next(after: since, in: zone)
+        return schedule.next(after: calendar.date(at: since), in: zone)
     }
 
     /// The next start that is not in the past.
@@ -102,11 +107,11 @@ extension ServicePlan {
         guard let job = ScheduledJob(service, in: state) else { return true }
         if job.isRunning { return true }
         if let due = job.nextStart {
-            guard due > time else {
+            guard state.calendar.time(at: due) > time else {
                 propose(.setJobStatus(service.id, job.status(ofRunDue: due, at: time)))
                 return false
             }
-            wait(until: due)
+            wait(until: state.calendar.time(at: due))
         }
         if let start = job.lastStart,
             !job.hasTasks || time < start.advanced(by: Self.joiningSeconds)

@@ -145,7 +145,7 @@ package struct BuildChoice: Sendable {
             }
             let tasks = state.tasks(of: service.id).filter(\.hasRun)
             return ImageName(container.image).digest != nil
-                || tasks.contains { $0.meta.createdAt > own.created }
+                || tasks.contains { state.calendar.date(at: $0.meta.createdAt) > own.created }
         }
     }
 
@@ -165,7 +165,10 @@ package struct BuildChoice: Sendable {
             let tasks = old.map { state.tasks(of: $0.id) }?.filter {
                 $0.template.value.spec.container?.builds == kept
             }
-            return own.created < tasks?.map(\.meta.createdAt).min() ?? old?.meta.updatedAt ?? .zero
+            return own.created
+                < state.calendar.date(
+                    at: tasks?.map(\.meta.createdAt).min() ?? old?.meta.updatedAt ?? .zero
+                )
         }
         // Reproducible builds all have one time.
         return own.created == history[place].created

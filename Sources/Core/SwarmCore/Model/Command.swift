@@ -72,6 +72,7 @@ package enum Command: Hashable, Sendable {
     case setJobStatus(ServiceID, JobStatus)
     indirect case explain(ObjectReference, Reason?)
     case raiseRules(RulesVersion)
+    case setCalendar(SwarmCalendar.Step)
     /// The digests of the builds in use that no reachable node has.
     case setLostBuilds([String])
 
@@ -105,8 +106,10 @@ package struct RulesVersion: Hashable, Comparable, Sendable {
     package static let imports = RulesVersion(3)
     /// Records of volumes instead of homes, and of local builds.
     package static let volumes = RulesVersion(4)
+    /// The swarm's time never jumps, and has a calendar. Nodes confirm a new root.
+    package static let calendar = RulesVersion(5)
     /// The newest version that this build knows.
-    package static let newest = RulesVersion(4)
+    package static let newest = RulesVersion(5)
 
     package static func < (left: RulesVersion, right: RulesVersion) -> Bool { left.raw < right.raw }
 }

@@ -1,4 +1,4 @@
-/// Calendar time in nanoseconds since 1970, UTC.
+/// A date in nanoseconds since 1970, UTC, or the swarm's time, which `SwarmCalendar` turns into one.
 ///
 /// It comes with commands; this module never reads a clock.
 package struct Timestamp: Hashable, Comparable, Sendable {
@@ -24,9 +24,19 @@ package struct Timestamp: Hashable, Comparable, Sendable {
         let (step, tooLong) = seconds.multipliedReportingOverflow(by: 1_000_000_000)
         if tooLong { return Timestamp(nanoseconds: seconds < 0 ? .min : .max) }
         let (sum, overflow) = nanoseconds.addingReportingOverflow(
-            step + attoseconds / 1_000_000_000
+            step &+ attoseconds / 1_000_000_000
         )
         return Timestamp(nanoseconds: overflow ? (seconds < 0 ? .min : .max) : sum)
+    }
+
+    /// The time from another one to this one; negative if that is later.
+    package func duration(since other: Timestamp) -> Duration {
+        .nanoseconds(nanoseconds) - .nanoseconds(other.nanoseconds)
+    }
+
+    /// Whether two times are further apart than `limit`.
+    package func differs(from other: Timestamp, byOver limit: Duration) -> Bool {
+        max(duration(since: other), other.duration(since: self)) > limit
     }
 
     package static func < (left: Timestamp, right: Timestamp) -> Bool {

@@ -32,7 +32,7 @@ package struct Leader: ~Copyable, Engine {
         case left(NodeID)
         /// Random bytes for new keys, as `needsKeyBytes` asks for.
         case keyBytes([UInt8])
-        /// A time that the calendars of two managers have reached, or that of the only one.
+        /// The date on which the clocks of two managers agree, or that of the only one.
         case calendar(Timestamp)
     }
 
@@ -57,6 +57,7 @@ package struct Leader: ~Copyable, Engine {
     private var idGenerator: IDGenerator
     private var watch: NodeWatch
     private var keyRotation: KeyRotation
+    private var calendar: CalendarKeeper
     /// The time of all proposals in this leader's term, including those of other components.
     package private(set) var clock: ClusterClock
     private var isWaiting = false
@@ -88,7 +89,9 @@ package struct Leader: ~Copyable, Engine {
     /// ids.
     package init(_ state: ClusterState, time: Timestamp, at now: Moment, seed: UInt64) {
         self.state = state.withVolumeRecords
-        clock = ClusterClock(time: max(time, state.newestTime), at: now)
+        let newest = state.newestTime
+        clock = ClusterClock(time: max(time, newest), at: now)
+        calendar = CalendarKeeper(after: newest)
         orchestrator = Orchestrator(state)
         scheduler = Scheduler(state)
         watch = NodeWatch(at: now)
@@ -130,6 +133,8 @@ package struct Leader: ~Copyable, Engine {
             return
         case .left(let node): watch.leave(node)
         case .keyBytes(let bytes): keyRotation.offer(bytes)
+        case .calendar(let date) where state.rulesVersion >= .calendar:
+            calendar.note(date, at: clock.time(at: now))
         case .calendar(let time):
             let ahead = time.nanoseconds - clock.time(at: now).nanoseconds
             if ahead <= 0 { return }
@@ -201,6 +206,8 @@ package struct Leader: ~Copyable, Engine {
             propose([.raiseRules(rules)], at: time)
             return
         }
+        // Alone too, since schedules depend on it.
+        if let step = calendar.proposal(for: state) { return propose([step], at: time) }
         var commands = watch.proposals(for: state, at: now)
         commands += keyRotation.proposals(for: state, at: time) + state.expiredMoves(at: time)
         // The orchestrator gets half of a proposal; allocator and scheduler get the rest.

@@ -78,6 +78,10 @@ package struct Orchestrator: Sendable {
                 }
             case .volume(let event):
                 if event.value.name != "" { changedVolumes.insert(event.value.name) }
+            case .cluster(let step) where step.old?.value.calendar != step.new?.value.calendar:
+                for (id, service) in state.services where service.value.spec.mode?.isJob == true {
+                    dirty.insert(id)
+                }
             case .cluster, .network, .secret, .config: break
             }
         }

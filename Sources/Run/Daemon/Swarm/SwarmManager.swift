@@ -169,6 +169,9 @@ final class SwarmManager: Sendable {
                     let reason = "the manager is starting; try again"
                     return .failure(SessionRefusal(.later, reason))
                 }
+                if let refusal = board.value.state.refusalToSign(at: .now) {
+                    return .failure(refusal)
+                }
                 return signer.sign(request, of: node, as: role, in: cluster, end)
             },
             received: { leadership.received($0) },
@@ -210,6 +213,7 @@ final class SwarmManager: Sendable {
         )
         (view.members, view.connected) = (status.membership, status.reachable)
         view.notReplicating = status.notReplicating
+        view.time = leadership.time
         (view.isEmpty, view.invitation) = (status.last == .zero, status.invitation)
         view.failure = status.failure.map { "\($0)" }
         return view
@@ -301,7 +305,11 @@ final class SwarmManager: Sendable {
         case .compareClocks:
             // A leader that answers a read has begun its work.
             guard await confirmed() != nil else { throw DockerFault.noLeader }
-            _ = try await raft.propose(withinMilliseconds: 0) { Leadership.calendarEntry }
+            if isLeading {
+                leadership.followOwnClock()
+            } else {
+                _ = try await raft.propose(withinMilliseconds: 0) { Leadership.calendarEntry }
+            }
             _ = try await apply([])
         case .renewCertificate:
             return try identity.withLock { $0 }.renewed(by: cluster, at: Clock.unixSeconds())

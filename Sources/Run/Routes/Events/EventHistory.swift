@@ -11,6 +11,7 @@ package final class EventHistory: EventSource {
 
     private struct Content: Sendable {
         var seen = Version.zero
+        var calendar = SwarmCalendar()
         /// The latest changes, with the times at which they were applied.
         var changes: [(Change, Timestamp)] = []
         /// The same for the page, with failed tasks and moved volumes.
@@ -31,6 +32,7 @@ package final class EventHistory: EventSource {
     package func note(_ store: ClusterStore) {
         let count: Int? = content.withLock { content in
             defer { content.seen = store.state.applied }
+            content.calendar = store.state.calendar
             guard case .changes(let changes, _) = store.changes(after: content.seen) else {
                 return nil
             }
@@ -55,10 +57,10 @@ package final class EventHistory: EventSource {
     var pageEvents: [PageEvent] { content.withLock { $0.pageEvents } }
 
     package func events(after seen: Int) -> ([SwarmEvent], count: Int) {
-        let (changes, count) = content.withLock {
-            ($0.changes.suffix(max(0, $0.count - seen)), $0.count)
+        let (changes, count, calendar) = content.withLock {
+            ($0.changes.suffix(max(0, $0.count - seen)), $0.count, $0.calendar)
         }
-        return (changes.compactMap { SwarmEvent($0.0, at: $0.1) }, count)
+        return (changes.compactMap { SwarmEvent($0.0, by: calendar, at: $0.1) }, count)
     }
 }
 

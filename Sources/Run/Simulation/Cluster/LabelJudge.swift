@@ -42,7 +42,9 @@ enum LabelJudge {
     /// Why a run must not start in this state; nil if it may.
     static func flaw(ofRun status: JobStatus, of job: Service, in state: ClusterState) -> String? {
         let last = job.jobStatus?.lastExecution ?? job.meta.createdAt
-        if (status.lastExecution ?? .zero).nanoseconds / minute <= last.nanoseconds / minute {
+        if state.calendar.date(at: status.lastExecution ?? .zero).nanoseconds / minute <= state
+            .calendar.date(at: last).nanoseconds / minute
+        {
             return "starts before it is due"
         }
         let busy = state.tasks(of: job.id).first { task in

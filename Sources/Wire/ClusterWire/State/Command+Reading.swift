@@ -49,6 +49,7 @@ extension CommandRecord {
         case .changeHome: return home.last.map { .changeHome($0) }
         case .changeVolumes: return volumes.last.map { .changeVolumes($0) }
         case .offerBuild: return .offerBuild(text, created: until)
+        case .setCalendar: return calendar.last.map { .setCalendar($0) }
         case .setLostBuilds: return .setLostBuilds(text.split(separator: " ").map { String($0) })
         case .expectNodes: return .expectNodes(formerNodes)
         case .setKeys: return setKeys

@@ -128,6 +128,9 @@ extension Command {
         case .offerBuild(let digest, let created):
             record.kind = CommandRecord.Kind.offerBuild.rawValue
             (record.text, record.until) = (digest, created)
+        case .setCalendar(let step):
+            record.kind = CommandRecord.Kind.setCalendar.rawValue
+            record.calendar = [step]
         case .setLostBuilds(let digests):
             record.kind = CommandRecord.Kind.setLostBuilds.rawValue
             record.text = digests.joined(separator: " ")

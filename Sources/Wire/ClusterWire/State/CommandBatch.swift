@@ -95,3 +95,8 @@ extension RequestID: WireMessage {
         self = RequestID(high: high, low: low)
     }
 }
+
+extension CommandBatch {
+    /// Whether it only tells the leader another manager's date.
+    package var isDate: Bool { commands.isEmpty && request == nil }
+}

@@ -56,6 +56,7 @@ package struct CommandRecord: WireMessage {
         case offerBuild
         case setLostBuilds
         case setPreviousSpec
+        case setCalendar
     }
 
     var kind: UInt64 = 0
@@ -105,6 +106,7 @@ package struct CommandRecord: WireMessage {
     var volumes: [VolumeChange] = []
     var formerNodes: [FormerNode] = []
     var formerTasks: [FormerTask] = []
+    var calendar: [SwarmCalendar.Step] = []
 
     package static var empty: CommandRecord { CommandRecord() }
 
@@ -152,6 +154,7 @@ package struct CommandRecord: WireMessage {
         coder.messages(42, &formerNodes)
         coder.messages(43, &formerTasks)
         coder.messages(44, &volumes)
+        coder.messages(45, &calendar)
     }
 }
 

@@ -179,6 +179,7 @@ extension RootCA.Rotation: WireMessage {
         coder.bytes(1, &certificate)
         coder.bytes(2, &key)
         coder.bytes(3, &crossSigned)
+        coder.bytes(1000, &publicKey)
     }
 }
 
@@ -199,6 +200,15 @@ extension Cluster.Blacklisted: WireMessage {
         static var empty: ExpiryRecord { ExpiryRecord() }
 
         mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) { coder.time(1, &expiry) }
+    }
+}
+
+extension SwarmCalendar.Step: WireMessage {
+    package static var empty: Self { Self(since: .zero, date: .zero) }
+
+    package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
+        coder.time(1, &since)
+        coder.time(2, &date)
     }
 }
 
@@ -233,6 +243,7 @@ extension Cluster: WireMessage {
         coder.message(1001, &consensus)
         coder.messages(1002, &expectedNodes)
         coder.time(1003, &expectsUntil)
+        coder.messages(1004, &calendar.steps)
     }
 }
 

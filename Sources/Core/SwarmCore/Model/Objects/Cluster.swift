@@ -27,6 +27,7 @@ package struct Cluster: Hashable, Sendable {
     package var expectedNodes: [FormerNode] = []
     /// Until when new tasks wait for them.
     package var expectsUntil: Timestamp?
+    package var calendar = SwarmCalendar()
 
     package init(
         id: ClusterID,
@@ -60,6 +61,8 @@ package struct RootCA: Hashable, Sendable {
         package var certificate: [UInt8] = []
         package var key: [UInt8] = []
         package var crossSigned: [UInt8] = []
+        /// As nodes report it once they have stored a new certificate; empty before rules version 5.
+        package var publicKey: [UInt8] = []
 
         package init() {}
     }

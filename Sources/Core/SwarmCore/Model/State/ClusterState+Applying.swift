@@ -138,6 +138,7 @@ extension ClusterState {
         case .changeVolumes(let step): try change(step, stamp)
         case .offerBuild(let digest, let created): offer(digest, created: created)
         case .setLostBuilds(let digests): builds.lost = digests
+        case .setCalendar(let step): try setCalendar(step, stamp)
         case .expectNodes(let formers): try expect(formers, stamp)
         case .resumeService(let id, let tasks, let ports): try resume(id, tasks, ports, stamp)
         case .setPreviousSpec(let id, let spec): try setPreviousSpec(of: id, spec, stamp)

@@ -74,7 +74,15 @@ extension ClusterState {
 
     private mutating func blacklist(_ name: String, until: Timestamp, _ stamp: Stamp) {
         guard name != "", var new = cluster?.value else { return }
-        new.blacklist.removeAll { $0.commonName == name || $0.expiry <= stamp.time }
+        var (until, forgets) = (until, true)
+        if rulesVersion >= .calendar {
+            // A wrong clock makes an expired certificate valid, so names go only when there are many.
+            until = stamp.time.advanced(
+                by: max(new.spec.certificateLifetime ?? .zero, .seconds(90 * 24 * 3600))
+            )
+            forgets = new.blacklist.count >= 10_000
+        }
+        new.blacklist.removeAll { $0.commonName == name || forgets && $0.expiry <= stamp.time }
         new.blacklist.append(Cluster.Blacklisted(commonName: name, expiry: until))
         new.meta.touch(stamp)
         write(new, stamp)

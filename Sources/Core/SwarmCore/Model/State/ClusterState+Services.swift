@@ -245,6 +245,10 @@ extension ClusterState {
         }
         var new = old.value
         new.jobStatus = status
+        // A run that a user starts comes with the date of one manager.
+        if rulesVersion >= .calendar, status.lastExecution != nil {
+            new.jobStatus?.lastExecution = stamp.time
+        }
         new.meta.touch(stamp)
         write(new, over: old, stamp)
     }
