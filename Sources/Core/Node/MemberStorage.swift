@@ -1,3 +1,4 @@
+import SwarmCore
 import Base
 
 /// Whether the member on disk is the current one, and when to write it again.
@@ -11,6 +12,8 @@ struct MemberStorage {
     ///
     /// Builds that voted before they stored their role leave this behind.
     var isRoleInDoubt = false
+    /// The root and the issuer of the stored certificate.
+    var tls: NodeDescription.TLS?
     /// Why the last write failed.
     private(set) var problem: String?
     private(set) var nextAttempt = Moment.distantFuture

@@ -26,6 +26,11 @@ extension Dispatch {
     /// while it was signed.
     mutating func noteRenewal(on id: LinkID) {
         guard round.asked.remove(id) != nil, let node = links[id]?.peer?.node else { return }
+        if let certificate = state.find(node)?.value.certificate,
+            state.cluster?.value.rootCA.rotation?.hasIssued(certificate) == true
+        {
+            return
+        }
         round.waiting.append(node)
     }
 }

@@ -6,6 +6,13 @@
 //     end:     the new root takes the old one's place, and nodes learn it with `Welcome`
 
 extension RootCA.Rotation {
+    /// Whether the node has a new certificate on its disk; a crash may lose one that was only issued.
+    func isDone(on node: Node) -> Bool {
+        guard hasIssued(node.certificate) else { return false }
+        return publicKey.isEmpty
+            || node.description.map { $0.tls?.issuerPublicKey ?? publicKey == publicKey } == true
+    }
+
     /// Whether the new root has issued the certificate.
     func hasIssued(_ certificate: Certificate) -> Bool {
         !crossSigned.isEmpty
@@ -19,7 +26,7 @@ extension ClusterState {
         guard let rotation = cluster?.value.rootCA.rotation, let node = find(id) else {
             return false
         }
-        return !rotation.hasIssued(node.value.certificate)
+        return !rotation.isDone(on: node.value)
     }
 
     /// Whether every node has a certificate of the new root, which then takes the old one's place.
@@ -27,6 +34,6 @@ extension ClusterState {
     /// A node that is down delays this until it is back or removed.
     package var isRootRotated: Bool {
         guard let rotation = cluster?.value.rootCA.rotation else { return false }
-        return nodes.allSatisfy { rotation.hasIssued($0.value.value.certificate) }
+        return nodes.allSatisfy { rotation.isDone(on: $0.value.value) }
     }
 }

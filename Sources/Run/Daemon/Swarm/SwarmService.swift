@@ -197,7 +197,12 @@ final class SwarmService<Machine: ServingHost>: LocalNode {
         var root = cluster.rootCA
         if let new = update.newRoot {
             do throws(RootFault) {
-                try root.beginRotation(to: new.certificate, key: new.key, at: Clock.unixSeconds())
+                try root.beginRotation(
+                    to: new.certificate,
+                    key: new.key,
+                    isConfirmed: driver.state?.rulesVersion ?? .first >= .calendar,
+                    at: Clock.unixSeconds()
+                )
             } catch { throw DockerFault(400, "\(error)") }
         }
         keys.rootCA = root.renewed(
