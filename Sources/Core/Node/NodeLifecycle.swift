@@ -32,7 +32,8 @@ package struct NodeLifecycle: ~Copyable, Engine {
     /// Whether this node has a container engine.
     let runsTasks: Bool
     var generator: SeededGenerator
-    private var calendar = Timestamp.zero
+    /// This machine's date, and when it was read.
+    private var calendar = (date: Timestamp.zero, at: Moment.zero)
     private var outputs = Deque<Output>()
 
     struct Steps {
@@ -68,7 +69,13 @@ package struct NodeLifecycle: ~Copyable, Engine {
     package mutating func handle(_ input: consuming Input, at now: Moment) {
         switch input {
         case .calendar(let time):
-            calendar = time
+            let expected = calendar.date.advanced(
+                by: .milliseconds(now.milliseconds(since: calendar.at))
+            )
+            calendar = (time, now)
+            guard time.differs(from: expected, byOver: SwarmTime.tolerance) else { return }
+            node?.handle(.session(.clockSet(by: time.duration(since: expected))), at: now)
+            manager?.noteClockStep()
             return
         case .command(let id, let command): take(command, id, at: now)
         case .ended(let id, let result, let hasLog):
@@ -77,17 +84,20 @@ package struct NodeLifecycle: ~Copyable, Engine {
             finish(step, result, at: now)
         case .renewed(let identity, let role): renew(identity, role, at: now)
         case .stored(let fault): if let line = storage.note(fault, at: now) { put(.log(line)) }
-        case .node(let input):
-            node?.handle(input, at: now)
-            guard case .facts(let facts) = input else { break }
+        case .node(.facts(var facts)):
+            // Managers retire the old root once each node has told them of its new certificate.
+            if storage.problem == nil { storage.tls = facts.tls }
+            facts.tls = storage.tls
+            node?.handle(.facts(facts), at: now)
             lasting.look(at: retries, now)
             if let seen = facts.addresses { follow(seen) }
+        case .node(let input): node?.handle(input, at: now)
         case .managerChanged: manager?.noteChange()
         case .manager(let view):
             let demotesOthers = waiters.contains { $0.goal == .alone }
             let isExpired = node?.hasExpired(at: now) == true
             let context = ManagerUpkeep.Context(
-                time: calendar,
+                time: calendar.date,
                 demotesOthers: demotesOthers,
                 isExpired: isExpired
             )
@@ -98,7 +108,7 @@ package struct NodeLifecycle: ~Copyable, Engine {
     }
 
     package mutating func wake(at now: Moment) {
-        node?.wake(at: now, calendar: calendar)
+        node?.wake(at: now, calendar: calendar.date)
         if manager?.takeLook(at: now) == true { put(.lookAtManager) }
         let member = phase.command == nil ? phase.activeMember : nil
         if storage.takeAttempt(isPossible: member != nil, at: now), let member {

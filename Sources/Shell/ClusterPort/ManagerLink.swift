@@ -259,7 +259,7 @@ package final class ManagerLink {
         let age = Clock.unixSeconds() - validity.lowerBound
         let lifetime = validity.upperBound - validity.lowerBound
         events.append(
-            .session(.certified(age: .seconds(max(0, age)), lifetime: .seconds(lifetime)))
+            .session(.certified(age: .seconds(age), lifetime: .seconds(lifetime)))
         )
     }
 

@@ -69,7 +69,9 @@ extension PortLoop {
 
     private func isNewer(_ certificate: OpenSSL.Certificate?, than text: [UInt8]) -> Bool {
         guard let certificate, let other = try? OpenSSL.Certificate(pem: text) else { return false }
+        // One that begins in the future is from a wrong clock.
         return certificate.validity.lowerBound > other.validity.lowerBound
+            || other.validity.lowerBound > Clock.unixSeconds()
     }
 
     /// Gives a manager's connection to the managers' log, which reads it on its own thread.
@@ -105,8 +107,11 @@ extension Dispatch.Peer {
         case "swarm-manager": self.init(node: node, role: .manager)
         default: return nil
         }
-        let age = Clock.unixSeconds() - certificate.validity.upperBound
-        if age > 0 { expiredFor = .seconds(age) }
+        func date(_ seconds: Int64) -> Timestamp {
+            Timestamp.zero.advanced(by: Duration.seconds(seconds))
+        }
+        let validity = certificate.validity
+        check(date(validity.lowerBound)...date(validity.upperBound), at: date(Clock.unixSeconds()))
     }
 }
 

@@ -135,10 +135,14 @@ extension CertificateAuthority {
     private static let rootLifetime: Int64 = 630_720_000
     /// Seconds before its creation at which the root's validity begins.
     private static let rootLeeway: Int64 = 300
+    /// A date before this build: 2026-01-01.
+    private static let knownDate: Int64 = 1_767_225_600
 
     /// Creates a swarm's root.
     init(root key: PrivateKey, at now: Int64) throws(LibraryFault) {
-        let validity = (now - Self.rootLeeway)...(now + Self.rootLifetime)
+        // No node can renew a root, so it has to be valid today also if the clock is years off.
+        let (first, last) = (min(now, Self.knownDate), max(now, Self.knownDate))
+        let validity = (first - Self.rootLeeway)...(last + Self.rootLifetime)
         try self.init(naming: "swarm-ca", key: key, validity: validity)
     }
 }

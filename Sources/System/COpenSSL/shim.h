@@ -200,9 +200,10 @@ static inline int waggle_limit_tls(SSL_CTX *context, long certificate_bytes) {
         && SSL_CTX_set_max_proto_version(context, TLS1_3_VERSION) == 1;
 }
 
-/// Accepts a peer's certificate that is trusted but has expired.
+/// Accepts a peer's certificate that is trusted but outside its dates.
 static int waggle_overlook_expiry(int trusted, X509_STORE_CTX *check) {
-    if (trusted || X509_STORE_CTX_get_error(check) != X509_V_ERR_CERT_HAS_EXPIRED) return trusted;
+    int error = X509_STORE_CTX_get_error(check);
+    if (trusted || (error != X509_V_ERR_CERT_HAS_EXPIRED && error != X509_V_ERR_CERT_NOT_YET_VALID)) return trusted;
     if (X509_STORE_CTX_get_error_depth(check) != 0) return 0;
     X509_STORE_CTX_set_error(check, X509_V_OK);
     return 1;

@@ -38,7 +38,7 @@ package struct TLSContext: ~Copyable, @unchecked Sendable {
     /// chain leads to is trusted if `root` is.
     /// `protocolName`: the application protocol (ALPN, RFC 7301); a peer with another one is
     /// refused, and one without any unless `isProtocolOptional`. `allowsExpired`: accepts a peer whose
-    /// certificate has expired; `validity` of the certificate tells.
+    /// certificate is outside its dates; `validity` of the certificate tells.
     ///
     /// Throws: `LibraryFault` when the key does not match the certificate.
     package init(

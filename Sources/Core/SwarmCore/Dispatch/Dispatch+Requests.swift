@@ -19,7 +19,9 @@ extension Dispatch {
         if let absence = absence(of: peer) { return refuse(id, absence.kind, absence.reason) }
         if case .renew(let request) = message { return renew(request, of: peer, on: id) }
         if peer.expiredFor != nil {
-            return refuse(id, .invalid, "the node's certificate has expired; renew it first")
+            if isPastGrace(peer) { return refuse(id, .invalid, Self.isTooOld) }
+            let fault = peer.expiredFor == .zero ? "is not valid yet" : "has expired"
+            return refuse(id, .invalid, "the node's certificate \(fault); renew it first")
         }
         switch (message, link.use) {
         case (.hello(let hello), .other), (.hello(let hello), .session):
@@ -59,13 +61,27 @@ extension Dispatch {
     /// Why a node has no part in the swarm; nil if it has.
     ///
     /// A node that joined just now may be missing in this state, and must not take itself for
-    /// removed; those that are removed are blacklisted until their certificate expires.
+    /// removed; those that are removed are blacklisted.
     private func absence(of peer: Peer) -> SessionRefusal? {
-        if isBlacklisted(peer.node) { return SessionRefusal(.removed, Self.removal) }
         if state.find(peer.node) != nil { return nil }
-        if peer.expiredFor != nil { return SessionRefusal(.removed, Self.removal) }
+        // The node would remove its containers, so this manager's clock alone is no proof.
+        if isBlacklisted(peer.node) || isPastGrace(peer) {
+            return SessionRefusal(.removed, Self.removal)
+        }
         return SessionRefusal(.later, "this manager does not know the node yet")
     }
+
+    private static let isTooOld =
+        "the node's certificate expired more than 30 days ago; leave the swarm with "
+        + "\"docker swarm leave\" and join it again"
+
+    /// Since the certificate's end by this manager's clock and by the time that managers have run, whichever is less.
+    private func timeExpired(_ peer: Peer) -> Duration {
+        guard let expired = peer.expiredFor else { return .zero }
+        return min(expired, peer.validity.flatMap(state.timeRun) ?? expired)
+    }
+
+    private func isPastGrace(_ peer: Peer) -> Bool { timeExpired(peer) > Rules.renewalGrace }
 
     func isBlacklisted(_ node: NodeID) -> Bool {
         let name = "\(node)"
@@ -94,11 +110,7 @@ extension Dispatch {
     }
 
     private mutating func renew(_ request: [UInt8], of peer: Peer, on id: LinkID) {
-        if let expired = peer.expiredFor, expired > Rules.renewalGrace {
-            let reason =
-                "the node's certificate expired more than 30 days ago; leave the swarm with"
-            return refuse(id, .invalid, reason + " \"docker swarm leave\" and join it again")
-        }
+        if isPastGrace(peer) { return refuse(id, .invalid, Self.isTooOld) }
         let role = state.find(peer.node)?.value.role ?? peer.role
         sign(.renewal(request, peer.node), request, peer.node, role, on: id)
     }

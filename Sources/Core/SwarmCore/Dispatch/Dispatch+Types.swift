@@ -15,14 +15,23 @@ extension Dispatch {
     package struct Peer: Hashable, Sendable {
         package var node: NodeID
         package var role: NodeRole
-        /// How long ago the certificate expired; nil while it is valid.
+        /// How long ago the certificate expired; nil while it is valid, and zero before.
         ///
-        /// An expired one is good for a renewal only.
+        /// One that is outside its dates is good for a renewal only.
         package var expiredFor: Duration?
+        private(set) var validity: ClosedRange<Timestamp>?
 
         package init(node: NodeID, role: NodeRole) {
             self.node = node
             self.role = role
+        }
+
+        /// Compares the certificate's dates with this machine's.
+        package mutating func check(_ validity: ClosedRange<Timestamp>, at date: Timestamp) {
+            self.validity = validity
+            expiredFor =
+                validity.contains(date)
+                ? nil : max(date.duration(since: validity.upperBound), .zero)
         }
     }
 
@@ -105,7 +114,7 @@ extension Dispatch {
         static let statusTextMax = 1_000
         /// Nodes that renew their certificates for a new root at the same time.
         static let renewalsMax = 32
-        /// A node whose certificate expired longer ago has to join again.
+        /// A node whose certificate has been expired while managers ran for longer has to join again.
         static let renewalGrace = Duration.seconds(30 * 24 * 3600)
     }
 

@@ -18,8 +18,10 @@ extension NodeSession {
         case received(DispatchMessage)
         /// The connection ended, or there was none; the text says why. Not after `close`.
         case closed(String)
-        /// The node's certificate, with the part of its validity that is over.
+        /// The node's certificate, with the part of its validity that is over; negative before it.
         case certified(age: Duration, lifetime: Duration)
+        /// This machine's clock was set forward, or back.
+        case clockSet(by: Duration)
         /// A certificate request, as `renew` asked for.
         case requested([UInt8])
         /// Ask the leader for the log of a task, which another manager than the leader wants.

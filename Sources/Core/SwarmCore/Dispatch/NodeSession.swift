@@ -73,8 +73,8 @@ package struct NodeSession: ~Copyable, Engine {
     package var managers: [String] { search.managers }
     package var isOpen: Bool { phase == .open }
 
-    /// Whether the node's certificate has expired.
-    package func hasExpired(at now: Moment) -> Bool { renewal.expiry <= now }
+    /// Whether the node's certificate is outside its dates.
+    package func hasExpired(at now: Moment) -> Bool { renewal.isInvalid(at: now) }
 
     // MARK: Engine
 
@@ -100,14 +100,15 @@ package struct NodeSession: ~Copyable, Engine {
         case .closed(let reason): fail(reason, at: now)
         case .certified(let age, let lifetime):
             let share = 500 + Int(search.generator.below(301))
-            let hadExpired = renewal.expiry <= now
-            renewal = CertificateRenewal(age: age, lifetime: lifetime, share: share, at: now)
+            let hadExpired = renewal.isInvalid(at: now)
+            renewal.begin(age: age, lifetime: lifetime, share: share, at: now)
             // The connection began with the certificate before, which managers only renew.
             if hadExpired, phase == .connecting || phase == .greeting {
                 put(.close)
                 phase = .away
             }
             if case .away = phase { limit = min(limit, now) }
+        case .clockSet(let step): renewal.setClock(by: step, at: now)
         case .requested(let request):
             renewal.request = request
             if phase == .open || phase == .greeting { put(.send(.renew(request))) }
@@ -191,7 +192,7 @@ package struct NodeSession: ~Copyable, Engine {
     /// Opens the session; with an expired certificate it can only be renewed.
     private mutating func hello(at now: Moment) {
         began = now
-        if renewal.expiry <= now { return renew(at: now) }
+        if renewal.isFirst { return renew(at: now) }
         var hello = Hello()
         hello.address = facts.address
         hello.level = .current
@@ -240,12 +241,18 @@ package struct NodeSession: ~Copyable, Engine {
             }
             put(.close)
             if refusal.kind != .elsewhere { renewal.isRefused = true }
+            // A manager refuses a session only for the dates of the certificate. If it refuses the renewal too,
+            // its clock may be wrong, so the node tries both in turn.
+            if phase == .greeting, refusal.kind != .elsewhere {
+                renewal.isFirst = !renewal.isFirst && refusal.kind == .invalid
+            }
             if refusal.kind == .elsewhere, search.follow(refusal.leader, at: now) {
                 return leave(until: now)
             }
             fail(refusal.reason, isLeaderless: refusal.kind == .elsewhere, at: now)
         case .renewed(let certificate):
             put(.renewed(certificate))
+            renewal.isAnswered = true
             renewal.request = nil
             // A session is with the certificate that it began with.
             if phase == .open, !renewal.isForRole { return }
@@ -332,50 +339,11 @@ package struct NodeSession: ~Copyable, Engine {
     }
 
     private mutating func renew(at now: Moment) {
-        let keepsKey = renewal.expiry <= now
+        let keepsKey = renewal.isFirst || renewal.isInvalid(at: now)
         // A request for a new key is of no use once the certificate has expired.
         if keepsKey != renewal.keepsKey { renewal.request = nil }
         renewal.keepsKey = keepsKey
         renewal.postpone(at: now)
         put(renewal.request.map { .send(.renew($0)) } ?? .renew(keepsKey: keepsKey))
-    }
-}
-
-/// When the node's certificate has to be renewed.
-struct CertificateRenewal {
-    private(set) var due = Moment.distantFuture
-    private(set) var expiry = Moment.distantFuture
-    /// The request that has no answer yet.
-    var request: [UInt8]?
-    /// Whether that request has the key of the current certificate.
-    var keepsKey = false
-    /// Whether managers take the node for what it is only with the new certificate.
-    var isForRole = false
-    /// Whether a manager has refused the last attempt, which is then not repeated early.
-    var isRefused = false
-    private var failures: UInt64 = 0
-
-    init() {}
-
-    /// `share`: the thousandths of the validity after which the certificate is renewed.
-    init(age: Duration, lifetime: Duration, share: Int, at now: Moment) {
-        due = now.advanced(by: max(lifetime / 1000 * share - age, .zero))
-        expiry = now.advanced(by: max(lifetime - age, .zero))
-    }
-
-    /// Notes an attempt, and when the next one is due without an answer.
-    mutating func postpone(at now: Moment) {
-        let pause = NodeSession.Rules.renewalMin << min(failures, 10)
-        due = now.advanced(milliseconds: min(pause, NodeSession.Rules.renewalMax))
-        failures += 1
-        isRefused = false
-    }
-
-    /// Repeats a request soon whose answer was lost with the last session.
-    ///
-    /// The state may have the new certificate already, and then no manager asks for it again.
-    mutating func resume(at now: Moment) {
-        guard request != nil, !isRefused else { return }
-        due = min(due, now.advanced(milliseconds: NodeSession.Rules.renewalResume))
     }
 }

@@ -62,7 +62,8 @@ struct NodeSteps: Sendable {
                 } catch {
                     isDone = false
                     guard chore == .renewCertificate else { continue }
-                    let text = "this manager's certificate has expired and cannot be renewed"
+                    let text =
+                        "this manager's certificate is outside its dates and cannot be renewed"
                     logger.error("\(text)", metadata: ["why": "\(error)"])
                 }
             }
