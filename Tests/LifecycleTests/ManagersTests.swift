@@ -96,7 +96,11 @@ struct ManagersTests {
     @Test("nodes read each other's gossip while each leader replaces its keys and is killed")
     func keys() throws {
         for seed: UInt64 in Seeds.of(1...3) {
-            let world = world(seed, managers: 3, nodes: 5) { $0.faultMilliseconds = 1 << 40 }
+            let world = world(seed, managers: 3, nodes: 5) {
+                $0.faultMilliseconds = 1 << 40
+                // Only older rules let keys age with the clocks.
+                $0.isUpgrade = true
+            }
             world.begin()
             for count in 1...4 {
                 // For the next leader, the keys are old: calendars differ by up to a day anyway.

@@ -56,7 +56,7 @@ extension SwarmWorld {
         guard let results else {
             figures["unanswered", default: 0] += 1
             let limit = checks.majority.since.advanced(milliseconds: Self.majorityMilliseconds)
-            guard !plan.hasOperators, let id = request.manager.member?.id,
+            guard !plan.hasOperators, !plan.hasWrongClocks, let id = request.manager.member?.id,
                 checks.majority.members.contains(id),
                 limit <= request.began
             else { return }

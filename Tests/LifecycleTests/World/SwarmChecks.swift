@@ -155,7 +155,7 @@ extension SwarmWorld {
         lookAtDepartures()
         if plan.hasBuilds { lookAtBuilds() }
         // The rest cannot hold while the operator has two swarms or none, or with slow databases.
-        if plan.hasOperators || plan.hasVolumes { return }
+        if plan.hasOperators || plan.hasVolumes || plan.hasWrongClocks { return }
         lookAtKeys()
         for machine in machines {
             guard let steady = checks.steadySince, machine.awaySince == nil else { continue }
@@ -194,7 +194,8 @@ extension SwarmWorld {
     func checkTakeover(_ faults: Int) {
         // A new leader gives nodes that it has not heard yet twice the time.
         let time = 2 * SwarmChecks.takeoverMilliseconds
-        guard !plan.hasOperators, !plan.hasVolumes, !plan.hasBuilds, faults == checks.faults,
+        guard !plan.hasOperators, !plan.hasVolumes, !plan.hasBuilds, !plan.hasWrongClocks,
+            faults == checks.faults,
             let steady = checks.steadySince,
             steady.advanced(milliseconds: time) <= now
         else { return }

@@ -134,6 +134,10 @@ struct SwarmCertificate: Hashable {
         roots = parts.dropFirst(3).map(String.init)
     }
 
+    var validity: ClosedRange<Timestamp> {
+        Timestamp.zero.advanced(by: began - 3_600)...Timestamp.zero.advanced(by: began + 7_776_000)
+    }
+
     /// The text of a certificate for a request, which no other one has.
     static func issue(
         _ role: NodeRole,
@@ -149,9 +153,12 @@ struct SwarmCertificate: Hashable {
 extension NodeIdentity {
     var role: NodeRole { SwarmCertificate(certificate).role }
 
+    var issuer: [UInt8] { Array((SwarmCertificate(certificate).roots.first ?? "").utf8) }
+
     /// Whether TLS between two nodes succeeds.
     func accepts(_ other: NodeIdentity) -> Bool {
-        isTrusted(by: other.root) && other.isTrusted(by: root)
+        // A node also trusts the new root that has issued its own certificate.
+        issuer == other.issuer || isTrusted(by: other.root) && other.isTrusted(by: root)
     }
 
     func isTrusted(by root: [UInt8]) -> Bool {

@@ -40,7 +40,6 @@ final class SwarmManager {
     /// What it proves itself with; nil for the only manager, which all nodes accept.
     var identity: NodeIdentity?
     var time = SwarmTime()
-    var isAlone = true
 
     init(on machine: SwarmMachine?, at place: Int?) {
         self.machine = machine
@@ -117,7 +116,7 @@ extension SwarmWorld {
         logs.histories[log]?.newest = manager.store.state
         if plan.hasBuilds { checkBuilds(commands, from: before, to: manager.store.state) }
         checkRun(from: before, to: manager.store.state)
-        if plan.hasOperators { return results }
+        if plan.hasOperators || plan.hasWrongClocks { return results }
         if state.rulesVersion != before.rulesVersion { checkRules() }
         for case .setNodeStatus(let id, let status) in commands where status.state == .down {
             if before.node(id)?.status.state != .down { checkIsolation(of: id) }
@@ -140,11 +139,11 @@ extension SwarmWorld {
         manager.machine?.daemon?.hasNews = true
         let isAlone =
             manager.member.map { $0.raft.membership.voters.elementsEqual([$0.id]) } ?? true
-        manager.time.note(state, isAlone: isAlone, at: now)
-        if isAlone, !manager.isAlone {
+        let wasAlone = manager.time.isAlone
+        manager.time.note(state, isAlone: isAlone, isLeading: manager.leader != nil, at: now)
+        if isAlone, !wasAlone {
             manager.leader?.handle(.calendar(time(of: manager.machine)), at: now)
         }
-        manager.isAlone = isAlone
         let isLeading = manager.leader != nil
         let leader = manager.member?.raft.leader
         tell(.applied(state, changes, isLeading: isLeading, leader: leader), manager)
@@ -158,6 +157,11 @@ extension SwarmWorld {
             case .send(let id, let message): send(down: .message(message), on: id)
             case .close(let id): closeManagerSide(id, "closed by the manager")
             case .sign(let id, let request, _, let role, _):
+                if let refusal = manager.store.state.refusalToSign(at: time(of: manager.machine)) {
+                    manager.dispatch?.handle(.signed(id, .failure(refusal)), at: now)
+                    continue
+                }
+                figures["certificates", default: 0] += 1
                 let authority = manager.store.state.cluster?.value.rootCA ?? RootCA()
                 let text = SwarmCertificate.issue(
                     role,

@@ -150,10 +150,12 @@ extension SwarmWorld {
         switch packet {
         case .knock: break
         case .opened:
-            if let own = manager.identity, link.identity?.accepts(own) == false {
+            if let own = manager.identity,
+                link.identity?.accepts(own) == false || !isValid(own, on: machines[link.machine])
+            {
                 return closeManagerSide(id, "bad certificate")
             }
-            let peer = link.identity.map { Dispatch.Peer(node: $0.node, role: $0.role) }
+            let peer = link.identity.map { self.peer($0, at: manager) }
             tell(.opened(id, peer, address: "192.0.2.\(link.machine + 1)"), manager)
             if links.open[id]?.isManagerOpen == true { send(down: .opened, on: id) }
         case .message(let message): tell(.received(id, message), manager)

@@ -20,6 +20,8 @@ struct SwarmPlan: Hashable, Sendable {
     var hasVolumes = false
     /// The same for every `BuildOperation`.
     var hasBuilds = false
+    /// Whether clocks are set at random, and the dates of certificates count.
+    var hasWrongClocks = false
     var defect: SwarmDefect?
     var seed: UInt64 = 1
 
@@ -77,4 +79,10 @@ enum SwarmDefect {
     case editAsDeploy
     /// The choice of an image ignores what the service has.
     case unrecordedOrigin
+    /// The swarm keeps rules version 4, under which its time jumps with the clocks.
+    case jumpingTime
+    /// A certificate that is not valid yet counts as new.
+    case noNegativeAge
+    /// The old root is retired once all new certificates are issued.
+    case unconfirmedRoot
 }

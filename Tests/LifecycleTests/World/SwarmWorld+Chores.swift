@@ -34,7 +34,8 @@ extension SwarmWorld {
         view.connected = Set(connected.keys).union([member.id])
         view.isEmpty = member.disk.last == .zero
         view.invitation = plan.defect == .staleIdentity ? nil : member.invitation
-        view.rules = machines[place].rules
+        view.rules = plan.defect == .jumpingTime ? .volumes : machines[place].rules
+        view.time = time(of: manager)
         return view
     }
 
@@ -89,9 +90,29 @@ extension SwarmWorld {
             guard confirmedState(manager) != nil else {
                 return continueRound(number, isDone: false, place)
             }
+            if manager.leader != nil {
+                if manager.time.isAlone {
+                    manager.leader?.handle(.calendar(time(of: machines[place])), at: now)
+                }
+                work(manager)
+                return ask([], .chore(number), manager)
+            }
             let calendar = CommandBatch([], at: time(of: machines[place]))
             member.propose(.command(calendar.wireBytes), for: .calendar(number), at: now)
-        case .renewCertificate: fail("the certificate of \(machines[place].name) counts as expired")
+        case .renewCertificate:
+            let authority = manager.store.state.cluster?.value.rootCA ?? RootCA()
+            figures["own certificates", default: 0] += 1
+            keep(
+                SwarmCertificate.issue(
+                    .manager,
+                    for: newRequest(place),
+                    by: authority,
+                    at: time(of: machines[place])
+                ),
+                daemon,
+                place
+            )
+            continueRound(number, place)
         }
     }
 }

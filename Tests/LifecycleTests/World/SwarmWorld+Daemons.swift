@@ -138,6 +138,8 @@ extension SwarmWorld {
             facts.whole = facts.machine
             facts.whole?.lostImages = machine.engine.images.losses
             facts.addresses = machine.addresses
+            facts.tls = NodeDescription.TLS()
+            facts.tls?.issuerPublicKey = daemon.identity?.issuer ?? []
             if machine.disk.isFull { facts.problem = "its disk is full" }
             daemon.engine.handle(.node(.facts(facts)), at: now)
         }
@@ -175,16 +177,16 @@ extension SwarmWorld {
             trustRoot(daemon, place)
         case .renew: post(.session(.requested(newRequest(place))), to: place, after: 0)
         case .renewed(let text):
-            daemon.identity = daemon.identity?.with(certificate: text)
-            tellIdentity(daemon, place)
-            post(
-                .session(.certified(age: .zero, lifetime: .seconds(7_776_000))),
-                to: place,
-                after: 0
-            )
-            trustRoot(daemon, place)
+            keep(text, daemon, place)
         case .isolated, .sendLog, .trouble, .leaving, .drained: break
         }
+    }
+
+    func keep(_ certificate: [UInt8], _ daemon: SwarmDaemon, _ place: Int) {
+        daemon.identity = daemon.identity?.with(certificate: certificate)
+        tellIdentity(daemon, place)
+        tellAge(daemon, place)
+        trustRoot(daemon, place)
     }
 
     private func trustRoot(_ daemon: SwarmDaemon, _ place: Int) {

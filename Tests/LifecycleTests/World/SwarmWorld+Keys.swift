@@ -25,7 +25,7 @@ extension SwarmWorld {
         return (keys, 3)
     }
 
-    /// Sets the calendars of all machines ahead, which only the next leader notices.
+    /// Sets the calendars of all machines ahead.
     func setCalendars(aheadBy hours: Int64) {
         for machine in machines { machine.clockError += hours * 3_600_000_000_000 }
     }

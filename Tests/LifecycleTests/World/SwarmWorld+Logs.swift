@@ -198,7 +198,12 @@ extension SwarmWorld {
             fail("a manager forwards what is no command")
             return nil
         }
-        if let agreed = SwarmTime.agreed(batch.time, self.time(of: manager.machine), after: time) {
+        if let agreed = manager.time.agreed(
+            self.time(of: manager.machine),
+            batch.time,
+            isDate: batch.isDate,
+            at: time
+        ) {
             manager.leader?.handle(.calendar(agreed), at: now)
         }
         batch.time = time
@@ -213,10 +218,11 @@ extension SwarmWorld {
             return false
         }
         if member.streams.contains(id) { return true }
-        guard manager.identity?.accepts(identity) == true else { return false }
+        guard let own = manager.identity, own.accepts(identity), isValid(own, on: machines[from])
+        else { return false }
         links.count += 1
         let link = Dispatch.LinkID(UInt64(links.count))
-        let peer = Dispatch.Peer(node: identity.node, role: identity.role)
+        let peer = peer(identity, at: manager)
         let status = ManagerStatus(raftID: id, address: Self.address(of: from))
         links.managers[link] = SwarmCertificate(identity.certificate)
         tell(.opened(link, peer, address: "192.0.2.\(from + 1)"), manager)
@@ -229,7 +235,13 @@ extension SwarmWorld {
     /// Compares the certificate of a connecting manager with the one in the state.
     func compare(_ certificate: [UInt8], on id: Dispatch.LinkID, _ manager: SwarmManager) {
         let known = SwarmCertificate(certificate).began
-        let isNewer = links.managers[id].map { $0.began > known } ?? false
+        let isNewer =
+            links.managers[id].map {
+                $0.began > known
+                    || plan.hasWrongClocks
+                        && SwarmCertificate(certificate).validity.lowerBound
+                            > time(of: manager.machine)
+            } ?? false
         manager.dispatch?.handle(.compared(id, isNewer: isNewer), at: now)
     }
 

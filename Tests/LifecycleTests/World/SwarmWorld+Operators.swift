@@ -19,6 +19,8 @@ struct SwarmOperations {
     var left: [Int: NodeLifecycle.CommandID] = [:]
     /// The machines that were told to join once.
     var invited: Set<Int> = []
+    /// The root before each one whose rotation waited for the nodes.
+    var formerRoots: [[UInt8]: [UInt8]] = [:]
 }
 
 /// What an operator does to a swarm, whether or not it fits the moment.
@@ -141,6 +143,12 @@ extension SwarmWorld {
             var rotation = RootCA.Rotation()
             rotation.certificate = Array("root-\(generator.next())".utf8)
             rotation.crossSigned = rotation.certificate + [32] + authority.certificate
+            if state.rulesVersion >= .calendar, plan.defect != .unconfirmedRoot {
+                rotation.publicKey = rotation.certificate
+            }
+            if state.rulesVersion >= .calendar {
+                operations.formerRoots[rotation.certificate] = authority.certificate
+            }
             authority.rotation = rotation
         } else {
             replaceTokens(&authority)
@@ -239,14 +247,18 @@ extension SwarmWorld {
         }
     }
 
-    /// Whether a node cannot come back by itself: it is of another swarm or root, has joined after
+    /// Whether a node cannot come back by itself: it is of another swarm, has joined or got its root after
     /// the backup, or leads what is left of the old managers.
     private func isLost(_ member: Member, _ place: Int, to leader: SwarmManager) -> Bool {
         let isRival =
             managers[place].leader != nil
             && managers[place].member?.identity.consensus != logs.current
+        let roots = sequence(first: state.cluster?.value.rootCA.certificate ?? []) {
+            self.operations.formerRoots[$0]
+        }
         return isRival || state.node(member.id) == nil
-            || leader.identity?.accepts(member.identity) == false
+            || !roots.contains(member.identity.issuer)
+                && leader.identity?.accepts(member.identity) == false
     }
 
     /// Recovers or restores the swarm, but only if the operator has destroyed its quorum.

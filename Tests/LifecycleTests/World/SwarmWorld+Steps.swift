@@ -67,6 +67,7 @@ extension SwarmWorld {
             .ended(id, .success(.orders(orders)), hasLog: manager(on: place)?.member != nil),
             at: now
         )
+        tellAge(daemon, place)
         post(.work(.connected), to: place)
     }
 

@@ -83,7 +83,8 @@ final class SwarmWorld {
         machines = (0..<plan.nodes).map { place in
             SwarmMachine(
                 "node-\(place + 1)",
-                clockError: isAlone ? 0 : Int64(clocks.within(0...86_400)) * 1_000_000_000,
+                clockError: isAlone || plan.hasWrongClocks
+                    ? 0 : Int64(clocks.within(0...86_400)) * 1_000_000_000,
                 version: plan.isUpgrade ? SimulatedVersion.earlier[0] : .current
             )
         }
