@@ -261,12 +261,13 @@ let package = Package(
             path: "Sources/Run/Transfers",
             swiftSettings: house
         ),
+.target(name: "Tasks", dependencies: ["Agent", "Base", "DataPlane", "DockerWire", "Gate", "JSONWire", "LinuxSystem", "Manager", "Names", "Node", "NodeStore", "Overlay", "SwarmCore", "Transfers", "Waiting", logging], path: "Sources/Run/Tasks", swiftSettings: house),
         .target(
             name: "Routes",
             dependencies: [
                 "Agent", "Base", "ClusterPort", "DataPlane", "DockerWire", "Gate", "HTTPAPI",
                 "HTTPClient", "JSONWire", "LinuxSystem", "Manager", "Names", "Node", "NodeStore",
-                "OpenSSL", "Overlay", "SwarmCore", "Transfers", "Waiting", logging,
+                "OpenSSL", "Overlay", "SwarmCore", "Tasks", "Transfers", "Waiting", logging,
             ],
             path: "Sources/Run/Routes",
             swiftSettings: house
@@ -278,7 +279,7 @@ let package = Package(
                 "JSONWire", "Containers", "Gossip", "GossipWire", "GossipNode", "ClusterWire",
                 "Agent", "ClusterPort", "DataPlane", "DockerWire", "HTTPClient", "Journal",
                 "JournalWire", "Manager", "OpenSSL", "Overlay", "Raft", "RaftNode", "SwarmCore",
-                "Configuration", "Node", "NodeStore", "Routes", "Transfers", "Waiting", logging,
+                "Configuration", "Node", "NodeStore", "Routes", "Tasks", "Transfers", "Waiting", logging,
                 unixSignals,
             ],
             path: "Sources/Run/Daemon",
@@ -326,6 +327,7 @@ let package = Package(
             path: "Sources/Testing/SimulatedEngine",
             swiftSettings: house
         ),
+.target(name: "SimulatedNetworks", dependencies: ["Agent", "DataPlane", "Node", "Overlay", "SwarmCore", "Tasks", "Waiting"], path: "Sources/Testing/SimulatedNetworks", swiftSettings: house),
         .target(
             name: "VirtualGossip",
             dependencies: ["Base", "Gossip"],
@@ -432,7 +434,7 @@ let package = Package(
             [
                 "Agent", "Base", "ClusterPort", "Daemon", "DataPlane", "DockerWire", "HTTPAPI",
                 "HTTPClient", "InProcess", "JSONWire", "LinuxSystem", "Names", "Node", "NodeStore",
-                "OpenSSL", "Overlay", "Routes", "SimulatedEngine", "SwarmCore", "Transfers", "Waiting", logging,
+                "OpenSSL", "Overlay", "Routes", "SimulatedEngine", "SimulatedNetworks", "SwarmCore", "Tasks", "Transfers", "Waiting", logging,
             ]
         ),
         tests("JSONWire", ["JSONWire"]),
@@ -548,7 +550,7 @@ if extras.contains("benchmarks") {
             "Port",
             [
                 "Agent", "Base", "Daemon", "DockerWire", "LinuxSystem", "Node", "NodeStore",
-                "Overlay", "SimulatedEngine", "SwarmCore", logging,
+                "Overlay", "SimulatedEngine", "SimulatedNetworks", "SwarmCore", "Tasks", logging,
             ]
         ),
         benchmark(

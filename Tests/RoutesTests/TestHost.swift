@@ -1,3 +1,4 @@
+import Tasks
 import Agent
 import Base
 import DataPlane
@@ -7,7 +8,7 @@ import Node
 import NodeStore
 import Overlay
 import SwarmCore
-import Synchronization
+import SimulatedNetworks
 import Waiting
 
 @testable import Daemon
@@ -17,54 +18,24 @@ import Waiting
 final class TestHost: ServingHost, NodeNetworks {
     let environment: RouteEnvironment
     let problem: String? = nil
-    /// The names of the networks, for each standalone container.
-    let connected = Watched([TaskID: [String]]())
     let routes = Watched(UpstreamRoutes(defaults: []))
     let listed = Watched([NodeProblem]())
-    private let current = Mutex<(RunningNode, StandaloneContainers)?>(nil)
+    private let simulated = SimulatedNetworks()
 
     init(_ environment: RouteEnvironment) { self.environment = environment }
 
-    func networks(of node: RunningNode) -> any NodeNetworks {
-        let path = environment.stateDirectory
-        let standalone = StandaloneContainers(
-            node.orders,
-            SwarmFolder(stateDirectory: path),
-            TaskFolders(of: node.id, in: path),
-            Gates(stateDirectory: path),
-            environment.logger
-        ) { node.post(.work(.standalone($0))) }
-        current.withLock { $0 = (node, standalone) }
-        return self
-    }
-
-    var hooks: AgentHooks {
-        var hooks = AgentHooks(
-            wire: { _, _ in [] },
-            serve: { _, _ in },
-            announce: { _ in },
-            drain: { _ in },
-            unwire: { [connected] task in connected.change { $0[task] = nil } }
+    var taskSettings: TaskSettings {
+        TaskSettings(
+            runtimeDirectory: environment.stateDirectory,
+            socket: environment.socket,
+            devices: NodeDevices(allowed: [])
         )
-        guard let (node, standalone) = current.withLock({ $0 }) else { return hooks }
-        hooks.wire = { [connected] task, pid in
-            _ = try await standalone.prepare(task.id, pid, [:], DataPlane())
-            guard let record = standalone[task.id] else { return [] }
-            let plan = TaskPlan(record, in: node.orders.value.assignment ?? Assignment())
-            connected.change { $0[task.id] = plan.attachments.map(\.network.name) }
-            return []
-        }
-        hooks.connected = { try await standalone.find(in: $0) }
-        hooks.settled = { standalone.note($1, of: $0) }
-        return hooks
     }
+    var taskNetworks: any TaskNetworks { simulated }
+    var connected: Watched<[TaskID: [String]]> { simulated.connected }
+    var networkParts: RunningParts { RunningParts() }
 
-    var networkParts: RunningParts {
-        var parts = RunningParts()
-        parts.standalone = current.withLock { $0?.1 }
-        return parts
-    }
-
+    func networks(of node: RunningNode) -> any NodeNetworks { self }
     func check() {}
     func chooseSubnets(bits: Int) -> (pools: [CIDR], gateway: CIDR?) {
         (NewCluster.defaultPools, nil)

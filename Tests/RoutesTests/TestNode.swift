@@ -1,3 +1,4 @@
+import Tasks
 import Base
 import DockerWire
 import Foundation

@@ -1,3 +1,5 @@
+import SimulatedNetworks
+import Tasks
 import Agent
 import Base
 import Daemon
@@ -38,7 +40,12 @@ struct BenchNode: Sendable {
         settings.advertise = settings.listen
         var logger = Logger(label: name)
         logger.logLevel = .error
-        driver = try NodeDriver(settings, host: NoNetworks(), logger: logger)
+        let tasks = TaskSettings(
+            runtimeDirectory: folder.path,
+            socket: MountedSocket(engine: nil, own: []),
+            devices: NodeDevices(allowed: [])
+        )
+        driver = try NodeDriver(settings, host: NoNetworks(taskSettings: tasks), logger: logger)
         try await driver.run(.start)
         var join = JoinSwarm()
         (join.remoteAddresses, join.token) = ([Self.address], token ?? "")
@@ -73,13 +80,8 @@ struct BenchNode: Sendable {
 
 /// A machine whose kernel is left alone.
 private struct NoNetworks: NodeHost, NodeNetworks {
-    let hooks = AgentHooks(
-        wire: { _, _ in [] },
-        serve: { _, _ in },
-        announce: { _ in },
-        drain: { _ in },
-        unwire: { _ in }
-    )
+    let taskSettings: TaskSettings
+    let taskNetworks: any TaskNetworks = SimulatedNetworks()
     let problem: String? = nil
 
     func check() {}

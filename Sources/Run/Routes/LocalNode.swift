@@ -1,3 +1,4 @@
+package import Tasks
 package import Transfers
 package import Agent
 package import ClusterPort

@@ -31,7 +31,7 @@ package final class Agent: Sendable {
     private static let describePeriod = Duration.seconds(15)
 
     package let pauses = PauseContainers()
-    private let hooks: AgentHooks
+    private let host: any TaskHost
     private let http: HTTPClient
     private let node: AgentNode
     private let shared: Mutex<Shared>
@@ -43,15 +43,15 @@ package final class Agent: Sendable {
     package init(
         socketPath: String,
         node: AgentNode,
-        hooks: AgentHooks,
+        host: any TaskHost,
         post: @escaping @Sendable (Work.Input) -> Void
     ) {
         http = HTTPClient(socketPath: socketPath)
         self.node = node
         self.post = post
         shared = Mutex(Shared(status: Status(socket: socketPath)))
-        self.hooks = hooks
-        steps = AgentSteps(node, hooks) { [pauses] input in
+        self.host = host
+        steps = AgentSteps(node, host) { [pauses] input in
             if case .listed(_, let containers) = input { pauses.note(containers) }
             post(input)
         }
@@ -66,7 +66,7 @@ package final class Agent: Sendable {
 
     /// Begins or cancels what `Work` asks for; its reports are for the caller.
     package func perform(_ output: Work.Output) {
-        if case .standalone(let id, let report) = output { return hooks.settled(id, report) }
+        if case .standalone(let id, let report) = output { return host.settled(id, report) }
         steps.perform(output)
     }
 
@@ -109,10 +109,10 @@ package final class Agent: Sendable {
     private func followEngine(connected: () -> Void) async throws {
         var connecting = try await EngineClient.connect(http, node)
         connecting.starts = starts
-        connecting.exposedPorts = hooks.machine.exposedPorts
+        connecting.exposedPorts = host.exposedPorts
         let engine = connecting
         var events = try await EngineEvents(engine, node.id)
-        try await hooks.connected(engine)
+        try await host.connected(engine)
         shared.withLock { shared in
             shared.engine = engine
             shared.status.description = engine.description

@@ -16,13 +16,13 @@ final class AgentSteps: Sendable {
     private static let listRetryMilliseconds = 1_000
 
     private let node: AgentNode
-    private let hooks: AgentHooks
+    private let host: any TaskHost
     private let post: @Sendable (Work.Input) -> Void
     private let state = Mutex(State())
 
-    init(_ node: AgentNode, _ hooks: AgentHooks, post: @escaping @Sendable (Work.Input) -> Void) {
+    init(_ node: AgentNode, _ host: any TaskHost, post: @escaping @Sendable (Work.Input) -> Void) {
         self.node = node
-        self.hooks = hooks
+        self.host = host
         self.post = post
     }
 
@@ -74,7 +74,7 @@ final class AgentSteps: Sendable {
         _ task: SwarmTask?,
         _ engine: EngineClient
     ) async {
-        let end = await StepRunner(engine: engine, node: node, hooks: hooks).execute(
+        let end = await StepRunner(engine: engine, node: node, host: host).execute(
             step,
             id.task,
             task
@@ -91,10 +91,10 @@ final class AgentSteps: Sendable {
         guard let list = try? await engine.allContainers(),
             var survey = try? EngineClient.survey(list, of: node.id)
         else { return }
-        survey.processes = hooks.machine.processes()
+        survey.processes = host.processes
         post(.surveyed(survey))
         let own = Set(survey.own.map(\.id))
-        await hooks.machine.review(
+        await host.review(
             list.filter { !own.contains($0["Id"]?.stringValue ?? "") },
             engine
         )

@@ -3,7 +3,7 @@ import SwarmCore
 
 /// The body of `containers/create` for a task, before the node adds the gate.
 struct ContainerBody {
-    typealias Refusal = AgentHooks.Refusal
+    typealias Refusal = TaskRefusal
 
     let task: SwarmTask
     /// With its templates expanded.

@@ -9,7 +9,7 @@ struct StepRunner: Sendable {
 
     let engine: EngineClient
     let node: AgentNode
-    let hooks: AgentHooks
+    let host: any TaskHost
 
     func execute(_ step: Work.Step, _ id: TaskID, _ task: SwarmTask?) async -> Work.StepEnd {
         do {
@@ -35,12 +35,12 @@ struct StepRunner: Sendable {
         case .removeContainer(let container):
             try await engine.remove(container)
             try await engine.removeKeptPause(of: id)
-            try await hooks.clear(id)
+            try await host.clear(id)
             await engine.removeUnusedNetworks()
-        case .removeFiles: try await hooks.clear(id)
-        case .drain: try await hooks.drain(id)
+        case .removeFiles: try await host.clear(id)
+        case .drain: try await host.drain(id)
         case .unwire:
-            try await hooks.unwire(id)
+            try await host.unwire(id)
             await engine.removeUnusedNetworks()
         case .pull, .create, .start, .wire, .serve, .release, .announce:
             guard let task else { throw ContainerBody.Refusal(description: "the task was deleted") }
@@ -62,28 +62,28 @@ struct StepRunner: Sendable {
             if spec.build == nil {
                 try await pull(spec)
             } else {
-                _ = try await hooks.machine.findBuild(spec, engine)
+                _ = try await host.findBuild(spec, engine)
             }
         case .create:
             // The engine would create a missing volume.
-            try await hooks.machine.checkStart(task, engine)
+            try await host.checkStart(task, engine)
             return .container(try await create(task))
         case .start(let container):
-            try await hooks.machine.checkStart(task, engine)
+            try await host.checkStart(task, engine)
             return try await start(container, of: task)
         case .wire(let pid):
-            let ports = try await hooks.wire(task, pid)
-            if !ports.isEmpty || hooks.engineNetworks(task).isEmpty { return .wired(ports) }
+            let ports = try await host.wire(task, pid)
+            if !ports.isEmpty || host.engineNetworks(task).isEmpty { return .wired(ports) }
             return .wired(try await engine.publishedPorts(of: task))
-        case .serve(let pid): try await hooks.serve(task, pid)
+        case .serve(let pid): try await host.serve(task, pid)
         case .release(let container, let pid, let isClosed):
-            let hasOpened = try await hooks.release(task, pid, isClosed, engine)
+            let hasOpened = try await host.release(task, pid, isClosed, engine)
             // A container that an earlier daemon has started may have a health check too.
             guard engine.starts.isHeld(container) || hasOpened && !isClosed && !task.isAttachment
             else { break }
             engine.starts.release(container)
             return .container(try await engine.inspect(container))
-        case .announce: try await hooks.announce(task)
+        case .announce: try await host.announce(task)
         default: preconditionFailure("\(step) does not lead to a running task")
         }
         return .done
@@ -93,13 +93,13 @@ struct StepRunner: Sendable {
         let own = try ContainerBody(task, on: node)
         // The node decides about its devices, whatever managers think.
         if let device = own.spec.devices.first(where: {
-            !hooks.machine.devices().contains($0.source)
+            !host.devices.contains($0.source)
         }) {
             let reason = "this node has no \(device.source), or engine.devices does not allow it"
             throw ContainerBody.Refusal(description: reason)
         }
-        let (files, networks) = (try await hooks.place(task, node), hooks.engineNetworks(task))
-        let mode = hooks.isOnHost(task) ? "host" : "none"
+        let (files, networks) = (try await host.place(task), host.engineNetworks(task))
+        let mode = host.isOnHost(task) ? "host" : "none"
         var body =
             engine.isPodman || engine.settings.hasSELinux
             ? try own.container(mode: mode, relabelling: files)
@@ -107,20 +107,20 @@ struct StepRunner: Sendable {
         if let first = networks.first { body = own.placing(body, on: first) }
         if own.spec.build != nil {
             body["Labels"]?[ContainerLabel.imageName] = .string(own.spec.image)
-            body["Image"] = .string(try await hooks.machine.findBuild(own.spec, engine))
+            body["Image"] = .string(try await host.findBuild(own.spec, engine))
         }
-        let whole = try await hooks.adjust(engine.isPodman ? Podman.body(body) : body, task, engine)
+        let whole = try await host.adjust(engine.isPodman ? Podman.body(body) : body, task, engine)
         return try await engine.with(networks) {
             try await engine.create(task.displayName, whole, for: task.id)
         }
     }
 
     private func start(_ container: String, of task: SwarmTask) async throws -> Work.StepEnd {
-        if task.isAttachment || hooks.isOnHost(task) {
+        if task.isAttachment || host.isOnHost(task) {
             return .container(try await engine.start(container))
         }
-        try await hooks.prepare(task, container)
-        let networks = hooks.engineNetworks(task)
+        try await host.prepare(task, container)
+        let networks = host.engineNetworks(task)
         try await engine.with(networks) {
             for network in networks.dropFirst() {
                 try await engine.connect(container, of: task, to: network)
@@ -148,7 +148,7 @@ struct StepRunner: Sendable {
         } catch {
             if isPresent {
                 if Task.isCancelled { return }
-                return hooks.machine.warn(
+                return host.warn(
                     "cannot pull \(spec.image), using the local image: \(error)"
                 )
             }
@@ -159,7 +159,7 @@ struct StepRunner: Sendable {
 
     /// Tells `Work` what the failure says about the step.
     private static func failure(_ error: any Error, of step: Work.Step) -> Work.Failure {
-        if error is ContainerFile.Missing || error is AgentHooks.NotReady {
+        if error is ContainerFile.Missing || error is TaskNotReady {
             return Work.Failure(.waiting, "\(error)")
         }
         guard let fault = error as? EngineFault else {

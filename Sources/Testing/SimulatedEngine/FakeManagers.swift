@@ -1,3 +1,4 @@
+import JSONWire
 package import Agent
 import InProcess
 package import SwarmCore
@@ -33,7 +34,7 @@ package final class FakeManagers: Sendable {
         rules: Work.Rules = Work.Rules(),
         _ body: (LoneAgent) async throws -> Result
     ) async throws -> Result {
-        let agent = LoneAgent(socketPath: socketPath, node: Self.node, hooks: hooks)
+        let agent = LoneAgent(socketPath: socketPath, node: Self.node, host: Host(managers: self))
         let tasks = state.withLock { state in
             state.agent = agent
             return state.tasks.values.map { $0 }
@@ -56,34 +57,52 @@ package final class FakeManagers: Sendable {
         await run.value
     }
 
-    private var hooks: AgentHooks {
-        var hooks = AgentHooks(
-            wire: { [self] task, pid in
-                note(task.id, pid > 0 ? "wire" : "wire nothing")
-                return []
-            },
-            serve: { [self] task, pid in note(task.id, pid > 0 ? "serve" : "serve nothing") },
-            place: { [self] task, node in
-                let known = state.withLock { $0.files }
-                let files = try ContainerFile.all(of: task, on: node, from: known)
-                return files.map { file in
-                    var mount = Mount()
-                    mount.source = "/files/" + String(decoding: file.bytes, as: UTF8.self)
-                    mount.target = file.path
-                    mount.isReadOnly = true
-                    return mount
-                }
-            },
-            clear: { [self] id in note(id, "clear") },
-            announce: { [self] task in note(task.id, "announce") },
-            drain: { [self] id in note(id, "drain") },
-            unwire: { [self] id in note(id, "unwire") }
-        )
-        hooks.release = { [self] task, _, isClosed, _ in
-            note(task.id, "release")
+    /// Notes the agent's calls.
+    private struct Host: TaskHost {
+        let managers: FakeManagers
+        let devices: [String] = []
+        let processes: Set<Int32>? = nil
+        let exposedPorts = ExposedPorts()
+
+        func place(_ task: SwarmTask) throws -> [Mount] {
+            let known = managers.state.withLock { $0.files }
+            return try ContainerFile.all(of: task, on: FakeManagers.node, from: known).map { file in
+                var mount = Mount()
+                mount.source = "/files/" + String(decoding: file.bytes, as: UTF8.self)
+                mount.target = file.path
+                mount.isReadOnly = true
+                return mount
+            }
+        }
+
+        func wire(_ task: SwarmTask, _ pid: Int32) -> [PortConfig] {
+            managers.note(task.id, pid > 0 ? "wire" : "wire nothing")
+            return []
+        }
+
+        func release(_ task: SwarmTask, _: Int32, _ isClosed: Bool, _: EngineClient) -> Bool {
+            managers.note(task.id, "release")
             return isClosed
         }
-        return hooks
+
+        func serve(_ task: SwarmTask, _ pid: Int32) {
+            managers.note(task.id, pid > 0 ? "serve" : "serve nothing")
+        }
+        func announce(_ task: SwarmTask) { managers.note(task.id, "announce") }
+        func drain(_ task: TaskID) { managers.note(task, "drain") }
+        func unwire(_ task: TaskID) { managers.note(task, "unwire") }
+        func clear(_ task: TaskID) { managers.note(task, "clear") }
+
+        func connected(_: EngineClient) {}
+        func review(_: [JSONValue], _: EngineClient) {}
+        func settled(_: TaskID, _: StandaloneReport) {}
+        func warn(_: String) {}
+        func isOnHost(_: SwarmTask) -> Bool { false }
+        func engineNetworks(_: SwarmTask) -> [Network] { [] }
+        func findBuild(_ spec: ContainerSpec, _: EngineClient) -> String { spec.image }
+        func checkStart(_: SwarmTask, _: EngineClient) {}
+        func adjust(_ body: JSONValue, _: SwarmTask, _: EngineClient) -> JSONValue { body }
+        func prepare(_: SwarmTask, _: String) {}
     }
 
     // MARK: Tasks

@@ -12,11 +12,11 @@ package final class LoneAgent: Sendable {
     private let inbox: AsyncStream<Work.Input?>.Continuation
     private let isEmpty = Atomic(false)
 
-    init(socketPath: String, node: AgentNode, hooks: AgentHooks) {
+    init(socketPath: String, node: AgentNode, host: any TaskHost) {
         let (inputs, inbox) = AsyncStream.makeStream(of: Work.Input?.self)
         self.inputs = inputs
         self.inbox = inbox
-        agent = Agent(socketPath: socketPath, node: node, hooks: hooks) { inbox.yield($0) }
+        agent = Agent(socketPath: socketPath, node: node, host: host) { inbox.yield($0) }
     }
 
     package var status: Agent.Status { agent.status }

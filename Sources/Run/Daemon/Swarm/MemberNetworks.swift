@@ -1,3 +1,4 @@
+import Tasks
 import Agent
 import Base
 import Configuration
@@ -19,7 +20,7 @@ final class MemberNetworks: NodeNetworks {
     /// How long a new gateway bridge waits for an engine that starts with the machine.
     private static let engineTimeout = Duration.seconds(60)
 
-    let tasks: TaskConnections
+    let tasks: TaskInterfaces
     let paths: PathMonitor
     private let encryption: NodeEncryption
     private let node: RunningNode
@@ -34,13 +35,13 @@ final class MemberNetworks: NodeNetworks {
         self.node = node
         self.around = around
         defer { readPublishedAddresses() }
-        tasks = TaskConnections(node, around)
+        tasks = TaskInterfaces(node, around)
         paths = PathMonitor(tasks.plane, node.orders, around.logger)
         encryption = NodeEncryption(around.folder, tasks.plane)
     }
 
     var plane: DataPlane { tasks.plane }
-    var hooks: AgentHooks { tasks.hooks }
+    var taskNetworks: any TaskNetworks { tasks }
     var problem: String? { tasks.problem }
     var standalone: StandaloneContainers { tasks.standalone }
     var missingFeature: MachineFeatures.Missing? { missing.withLock { $0 } }

@@ -1,4 +1,4 @@
-package import Agent
+package import Tasks
 package import Base
 import ClusterPort
 package import DockerWire
@@ -13,6 +13,7 @@ import Waiting
 
 /// What a node needs of its machine beside the container engine.
 package protocol NodeHost: Sendable {
+    var taskSettings: TaskSettings { get }
     /// Throws: `NodeFault` if something keeps this machine from taking part in a swarm.
     func check() async throws
     /// The address pools of a new swarm, and the subnet of the gateway bridge beside them.
@@ -25,8 +26,7 @@ package protocol NodeHost: Sendable {
 
 /// The networks and names of a node's containers.
 package protocol NodeNetworks: Sendable {
-    /// What the agent calls for each task.
-    var hooks: AgentHooks { get }
+    var taskNetworks: any TaskNetworks { get }
     /// Why no container can be connected; nil if one can, or if that is not known yet.
     var problem: String? { get }
     /// Passes on what changes outside, until it is cancelled.
@@ -50,6 +50,7 @@ package struct RunningNode: Sendable {
     let member: Member?
     let orders: Watched<NodeOrders>
     let calls: CallHandlers
+    let containers: NodeContainers
     /// Passes an input to the engine, unless the node has stopped.
     let post: @Sendable (ActiveNode.Input) -> Void
 }

@@ -1,3 +1,5 @@
+import DockerWire
+import Tasks
 import Agent
 import Base
 import ClusterPort
@@ -250,17 +252,30 @@ struct NodeLoop: ~Copyable {
                 orders = read.orders
                 stored = consume read
             }
+            let post: @Sendable (ActiveNode.Input) -> Void = { [inbox = steps.inbox] in
+                inbox.post(.node($0, number))
+            }
+            let (machine, watched) = (steps.settings.machine, Watched(orders))
+            let containers = NodeContainers(
+                AgentNode(id: id, hostname: machine.name, platform: machine.platform),
+                watched,
+                folder,
+                steps.host.taskSettings,
+                logger
+            ) {
+                if member != nil { post(.work(.standalone($0))) }
+            }
             let running = RunningNode(
                 id: id,
                 member: member,
-                orders: Watched(orders),
-                calls: steps.calls
-            ) {
-                [inbox = steps.inbox] in inbox.post(.node($0, number))
-            }
+                orders: watched,
+                calls: steps.calls,
+                containers: containers,
+                post: post
+            )
             node = Running(
                 number: number,
-                parts: NodeParts(running, steps.settings, steps.host, logger),
+                parts: NodeParts(running, steps.settings, steps.host),
                 link: link,
                 orders: stored,
                 tls: member.flatMap { try? NodeDescription.TLS($0.identity) }

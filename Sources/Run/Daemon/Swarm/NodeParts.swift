@@ -2,7 +2,7 @@ import Transfers
 import Agent
 import DockerWire
 import LinuxSystem
-import Logging
+import Tasks
 import Node
 import NodeStore
 import Routes
@@ -14,8 +14,8 @@ final class NodeParts: Sendable {
     let node: RunningNode
     /// Nil without a container engine.
     let agent: Agent?
-    let images: ImageStore
-    let volumes = NodeVolumes()
+    var images: ImageStore { node.containers.images }
+    var volumes: NodeVolumes { node.containers.volumes }
     let networks: any NodeNetworks
     private let machine: DockerNode.Machine
     private let jobs: AsyncStream<NetworkUpkeep.Job>.Continuation
@@ -25,28 +25,20 @@ final class NodeParts: Sendable {
     init(
         _ node: RunningNode,
         _ settings: NodeDriver.Settings,
-        _ host: any NodeHost,
-        _ logger: Logger
+        _ host: any NodeHost
     ) {
         let (machine, networks) = (settings.machine, host.networks(of: node))
-        var hooks = networks.hooks
-        hooks.machine.warn = { logger.warning("\($0)") }
-        let images = ImageStore(platform: machine.platform)
-        hooks.machine.findBuild = { try await images.reference(for: $0, $1) }
-        hooks.machine.checkStart = { [volumes] task, engine in
-            if !task.isAttachment, settings.folder.isHeld {
-                throw AgentHooks.NotReady(SwarmFolder.holdReason)
-            }
-            try await volumes.check(task, engine)
-        }
-        let own = AgentNode(id: node.id, hostname: machine.name, platform: machine.platform)
+        let (containers, images) = (node.containers, node.containers.images)
         let agent = settings.engineSocket.map { socket in
-            Agent(socketPath: socket, node: own, hooks: hooks) { node.post(.work($0)) }
+            Agent(
+                socketPath: socket,
+                node: containers.node,
+                host: containers.host(with: networks.taskNetworks)
+            ) { node.post(.work($0)) }
         }
         let (waiting, jobs) = AsyncStream.makeStream(of: NetworkUpkeep.Job.self)
         self.node = node
         self.agent = agent
-        self.images = images
         self.networks = networks
         self.machine = machine
         self.jobs = jobs

@@ -1,3 +1,4 @@
+import Tasks
 import Base
 import Configuration
 import DataPlane
@@ -21,7 +22,6 @@ extension SwarmHost: ServingHost {
 
     var networkParts: RunningParts {
         var parts = RunningParts()
-        (parts.standalone, parts.networkEvents) = (networks?.standalone, networks?.tasks.events)
         parts.paths = networks?.paths
         parts.hasNetworks = networks?.tasks.readiness.value.isReady == true
         return parts

@@ -1,3 +1,4 @@
+import Tasks
 import Agent
 import Base
 import Configuration
@@ -45,6 +46,14 @@ final class SwarmHost: NodeHost {
     }
 
     var networks: MemberNetworks? { newest.withLock { $0 } }
+
+    var taskSettings: TaskSettings {
+        TaskSettings(
+            runtimeDirectory: around.runtimeDirectory,
+            socket: around.socket,
+            devices: around.devices
+        )
+    }
 
     func check() async throws {
         if !conflicts.isEmpty {

@@ -1,3 +1,4 @@
+import Tasks
 import Agent
 import ClusterPort
 import DataPlane
@@ -47,6 +48,8 @@ final class SwarmService<Machine: ServingHost>: LocalNode {
         parts.member = status.phase.activeMember
         (parts.manager, parts.agent) = (status.manager, status.parts?.agent)
         parts.images = status.parts?.images
+        parts.standalone = status.parts?.node.containers.standalone
+        parts.networkEvents = status.parts?.node.containers.events
         (parts.volumes, parts.welcome) = (
             status.parts?.volumes, status.parts?.node.orders.value.swarm
         )
@@ -87,7 +90,7 @@ final class SwarmService<Machine: ServingHost>: LocalNode {
         var containers = LocalContainers()
         guard let parts = driver.status.parts else { return containers }
         containers.assignment = parts.node.orders.value.assignment ?? Assignment()
-        containers.standalone = host.networkParts.standalone?.byContainer ?? [:]
+        containers.standalone = parts.node.containers.standalone.byContainer
         containers.pauses = parts.agent?.pauses.tasks ?? [:]
         for own in containers.standalone.values { own.pause.map { containers.pauses[$0] = own.id } }
         return containers

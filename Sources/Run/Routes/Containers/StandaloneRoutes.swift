@@ -1,3 +1,4 @@
+import Tasks
 import Agent
 import Base
 import DockerWire

@@ -1,3 +1,4 @@
+import Tasks
 package import DockerWire
 import Manager
 package import SwarmCore

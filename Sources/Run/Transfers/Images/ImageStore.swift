@@ -77,7 +77,7 @@ package final class ImageStore: Sendable {
 
     /// The name by which a task's container gets its build.
     ///
-    /// Throws: `AgentHooks.NotReady` until the node has it.
+    /// Throws: `TaskNotReady` until the node has it.
     package func reference(for spec: ContainerSpec, _ engine: EngineClient) async throws -> String {
         guard let first = spec.build else { return spec.image }
         if spec.builds.best(for: [platform.architecture]) == nil,
@@ -86,7 +86,7 @@ package final class ImageStore: Sendable {
             return spec.image
         }
         guard let build = spec.builds.best(for: architectures) else {
-            throw AgentHooks.Refusal(
+            throw TaskRefusal(
                 description: "the build of \(spec.image) is for \(first.architecture); "
                     + "build it on this node too"
             )
@@ -99,7 +99,7 @@ package final class ImageStore: Sendable {
         let note = notes.value[build]
         // The engine is asked again when there is news, and once a second.
         _ = await notes.first(within: .seconds(1)) { $0[build] == note ? nil : true }
-        throw AgentHooks.NotReady(
+        throw TaskNotReady(
             notes.value[build]?.description
                 ?? "waiting for a copy of \(spec.image) from another node"
         )

@@ -15,7 +15,7 @@ package final class NodeVolumes: Sendable {
 
     /// Checks a task's volumes, before its container is created and again before it starts.
     ///
-    /// Throws: `AgentHooks.NotReady` if one of them is not the expected one, or cannot be read.
+    /// Throws: `TaskNotReady` if one of them is not the expected one, or cannot be read.
     package func check(_ task: SwarmTask, _ engine: EngineClient) async throws {
         for claim in task.volumes {
             let verdict: VolumeClaim.Verdict
@@ -25,10 +25,10 @@ package final class NodeVolumes: Sendable {
                     claim.verdict(on: try volume.map { try self.look(at: $0, for: claim) })
                 }
             } catch {
-                throw AgentHooks.NotReady("cannot check the volume \(claim.name): \(error)")
+                throw TaskNotReady("cannot check the volume \(claim.name): \(error)")
             }
             if case .differs(let how) = verdict {
-                throw AgentHooks.NotReady("the volume \(claim.name) \(how); see 'waggle volume ls'")
+                throw TaskNotReady("the volume \(claim.name) \(how); see 'waggle volume ls'")
             }
         }
     }

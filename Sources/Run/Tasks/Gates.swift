@@ -80,7 +80,7 @@ package final class Gates: Sendable {
     ) async throws {
         let root = engine.settings.dataRoot
         guard root != "" else {
-            throw AgentHooks.Refusal(description: "the engine has no data root")
+            throw TaskRefusal(description: "the engine has no data root")
         }
         _ = try await install(
             program,
@@ -128,7 +128,7 @@ package final class Gates: Sendable {
                     try ProgramFile.install(bytes, at: path, capabilities: program.capabilities)
                 } catch {
                     if error.isNotPermitted {
-                        throw AgentHooks.Refusal(
+                        throw TaskRefusal(
                             description: "containers cannot execute \(path) (\(error)); "
                                 + "mount the state directory without noexec"
                         )
@@ -145,7 +145,7 @@ package final class Gates: Sendable {
 
     /// Sets the sysctls of a waiting container's interfaces, and lets its program start.
     ///
-    /// Throws: `AgentHooks.Refusal` if it never can.
+    /// Throws: `TaskRefusal` if it never can.
     package func open(in pid: Int32, after settings: [KernelSetting]) async throws {
         let failure: String?
         do {
@@ -155,19 +155,19 @@ package final class Gates: Sendable {
             }
         } catch {
             if Gate.progress(of: pid) == .ended {
-                throw AgentHooks.NotReady("the container has ended")
+                throw TaskNotReady("the container has ended")
             }
             guard error.isRefused else { throw error }
             if Gate.progress(of: pid) == .waiting {
-                throw AgentHooks.NotReady("the container is starting")
+                throw TaskNotReady("the container is starting")
             }
-            throw AgentHooks.Refusal(
+            throw TaskRefusal(
                 description:
                     "Waggle cannot reach the container's first process; use a runtime that "
                     + "shares the machine's kernel, such as runc or crun"
             )
         }
-        if let failure { throw AgentHooks.Refusal(description: Self.commandFailure + failure) }
+        if let failure { throw TaskRefusal(description: Self.commandFailure + failure) }
     }
 
     /// One sentence for each waiting container that this node has no record of.

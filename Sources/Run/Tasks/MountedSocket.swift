@@ -6,9 +6,9 @@ import SwarmCore
 /// Decides which socket a container gets that mounts Docker's.
 package struct MountedSocket: Sendable {
     /// The engine's socket; nil without an engine.
-    let engine: String?
+    package let engine: String?
     /// The daemon's sockets; after `waggle setup`, the second one has the place of Docker's.
-    let own: [String]
+    package let own: [String]
 
     package init(engine: String?, own: [String]) {
         self.engine = engine
@@ -29,7 +29,7 @@ package struct MountedSocket: Sendable {
     }
 
     /// The directories in which programs would find the engine's socket instead of Waggle's.
-    var directories: [String] {
+    package var directories: [String] {
         guard let engine, let slash = engine.lastIndex(of: "/") else { return [] }
         let parent = String(engine[..<slash])
         return [parent, "/run", "/var/run"].filter { directory in

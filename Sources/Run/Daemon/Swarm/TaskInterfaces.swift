@@ -9,14 +9,14 @@ import Logging
 import Node
 import NodeStore
 import Overlay
-import Routes
+import Tasks
 import SwarmCore
 import Synchronization
 import Waiting
 
 /// Carries out a `TaskPlan` for a task or a standalone container: interfaces by the data plane, a
 /// resolver and names by `TaskNames`.
-final class TaskConnections: Sendable {
+final class TaskInterfaces: TaskNetworks {
     /// Whether the node's networks are prepared; the agent runs before that, to report exits.
     struct Readiness: Sendable {
         var isReady = false
@@ -29,15 +29,10 @@ final class TaskConnections: Sendable {
 
     let plane: DataPlane
     let relay = PortRelay()
-    let folders: TaskFolders
-    let gates: Gates
     let names: TaskNames
-    let standalone: StandaloneContainers
-    let events = NetworkEvents()
     let readiness = Watched(Readiness())
     /// The containers that wait for the services of their networks.
     private let starting = Mutex<[TaskID: AsyncStream<Never>.Continuation]>([:])
-    private let exposedPorts = ExposedPorts()
     private let node: RunningNode
     private let around: SwarmHost.Surroundings
 
@@ -51,91 +46,26 @@ final class TaskConnections: Sendable {
         } observer: {
             node.post(.network(.problems($0, lagging: $1)))
         }
-        folders = TaskFolders(of: node.id, in: around.runtimeDirectory)
         names = TaskNames(node, around)
-        gates = Gates(stateDirectory: around.folder.stateDirectory)
-        standalone = StandaloneContainers(node.orders, around.folder, folders, gates, around.logger)
-        {
-            if node.member != nil { node.post(.work(.standalone($0))) }
-        }
     }
 
+    var folders: TaskFolders { node.containers.folders }
+    var gates: Gates { node.containers.gates }
+    var standalone: StandaloneContainers { node.containers.standalone }
+    var processes: Set<Int32>? { Processes.all }
     private var assignment: Assignment { node.orders.value.assignment ?? Assignment() }
 
-    /// What the agent calls for each task.
-    var hooks: AgentHooks {
-        var hooks = AgentHooks(
-            isOnHost: { [self] task in assignment.isOnHost(task) },
-            wire: { [self] task, pid in try await wire(task, pid) },
-            serve: { [self] task, pid in
-                guard let plan = plan(task) else { return }
-                try await names.serve(plan, of: task.id, pid)
-            },
-            place: { [self] task, node in
-                // A container that cannot be connected is not created.
-                if !assignment.isOnHost(task) { try await waitUntilReady() }
-                let all = try ContainerFile.all(of: task, on: node, from: assignment.files)
-                return try folders.write(all, for: task.id)
-            },
-            clear: { [self] task in
-                try folders.remove(task)
-                try gates.names.remove(task)
-            },
-            announce: { [self] task in try await announce(task, isStarting: false) },
-            drain: { [self] task in try await names.drain(task) },
-            unwire: { [self] task in try await unwire(task) }
-        )
-        hooks.engineNetworks = { [self] task in assignment.engineNetworks(of: task) }
-        hooks.machine.devices = { [around] in around.devices.offered }
-        hooks.machine.exposedPorts = exposedPorts
-        hooks.machine.processes = { Processes.all }
-        hooks.machine.review = { [self] containers, engine in
-            let known = standalone.byContainer
-            await gates.findStrays(
-                containers.filter { known[$0["Id"]?.stringValue ?? ""] == nil },
-                engine
-            )
-        }
-        hooks.adjust = { [self] body, task, engine in
-            for warning in around.socket.warnings(body) {
-                around.logger.warning("\(warning)", metadata: ["task": "\(task.displayName)"])
-            }
-            let label = task.template.value.serviceAnnotations.labels[ContainerLabel.socket]
-            let body = around.socket.rewrite(body, serviceLabel: label)
-            if assignment.isOnHost(task) { return body }
-            do {
-                return try await gates.add(to: body, of: task.id, isTask: true, engine)
-            } catch let fault as DockerFault {
-                throw AgentHooks.Refusal(description: fault.message)
-            }
-        }
-        hooks.prepare = { [self] task, container in
-            try gates.names.complete(
-                task.id,
-                container: container,
-                hostname: plan(task)?.hostname ?? ""
-            )
-        }
-        hooks.release = { [self] in try await release($0, $1, isClosed: $2, $3) }
-        hooks.connected = { [self] engine in
-            let servers = engine.settings.dnsServers
-            try await around.loop.perform { $0.follow(engineServers: servers) }
-            try await standalone.find(in: engine)
-        }
-        hooks.settled = { [self] id, report in standalone.note(report, of: id) }
-        return hooks
+    func follow(_ settings: EngineSettings) async throws {
+        try await around.loop.perform { $0.follow(engineServers: settings.dnsServers) }
     }
 
-    /// Nil for a task on the machine's own network, and for a container that was removed.
-    private func plan(_ task: SwarmTask) -> TaskPlan? {
-        if task.isAttachment { return standalone[task.id].map { TaskPlan($0, in: assignment) } }
-        let own = AgentNode(
-            id: node.id,
-            hostname: around.machine.name,
-            platform: around.machine.platform
-        )
-        return TaskPlan(task, in: assignment, hostname: own.hostname(of: task))
+    func serve(_ plan: TaskPlan, of task: TaskID, _ pid: Int32) async throws {
+        try await names.serve(plan, of: task, pid)
     }
+
+    func drain(_ task: TaskID) async throws { try await names.drain(task) }
+
+    func ports(of task: TaskID) -> [NodePort: UInt16] { container(task)?.hostPorts ?? [:] }
 
     private func container(_ task: TaskID) -> AttachedContainer? {
         let id = OverlayID(task)
@@ -151,22 +81,20 @@ final class TaskConnections: Sendable {
 
     // MARK: Interfaces
 
-    private func waitUntilReady() async throws {
+    func waitUntilReady() async throws {
         for await state in readiness.values() where state.isReady || state.problem != nil { break }
         guard readiness.value.isReady else {
-            throw AgentHooks.NotReady(problem ?? "the node is stopping")
+            throw TaskNotReady(problem ?? "the node is stopping")
         }
     }
 
-    /// Returns the ports of this node alone that lead to a service's task.
-    private func wire(_ task: SwarmTask, _ pid: Int32) async throws -> [PortConfig] {
-        try await waitUntilReady()
-        let old = container(task.id)
-        var paths: NameFiles.Paths?
-        if task.isAttachment {
-            paths = try await standalone.prepare(task.id, pid, old?.hostPorts ?? [:], plane)
-        }
-        guard let plan = plan(task) else { return [] }
+    func connect(
+        _ plan: TaskPlan,
+        of task: TaskID,
+        _ pid: Int32,
+        files: NameFiles.Paths?
+    ) async throws -> [PortConfig] {
+        let old = container(task)
         var ports = plan.hostPorts
         for place in ports.indices where ports[place].published == 0 {
             let taken = Set(ports.map(\.onNode))
@@ -181,36 +109,18 @@ final class TaskConnections: Sendable {
         if !new.hostPorts.isEmpty { await limitPorts() }
         try await tellOthers(of: "\(new.id)", new.legs)
         let gone = (old?.legs ?? []).filter { !new.legs.contains($0) }
-        try await withdraw(gone, of: task.id)
-        guard let paths else { return ports }
-        try writeFiles(plan, at: paths, pid, without: gone)
-        if standalone[task.id]?.pause != nil {
-            try PauseContainer.copy(gates.names.paths(of: task.id), to: folders, of: task.id)
-        }
+        try await withdraw(gone, of: task)
+        if let files { try writeFiles(plan, at: files, pid, without: gone) }
         return ports
     }
 
-    /// Completes what a container needs before its first instruction, and opens its gate.
-    private func release(
-        _ task: SwarmTask,
+    func open(
+        _ plan: TaskPlan,
+        of task: SwarmTask,
         _ pid: Int32,
-        isClosed: Bool,
-        _ engine: EngineClient
-    ) async throws -> Bool {
-        guard let plan = plan(task), isClosed || gates.isWaiting(pid) else {
-            return false
-        }
-        if !task.isAttachment {
-            var paths = gates.names.paths(of: task.id)
-            if paths == nil, let id = task.status.container?.id {
-                paths = NameFiles.Paths(
-                    of: try await engine.get("/containers/\(id)/json"),
-                    by: engine
-                )
-            }
-            if let paths { try writeFiles(plan, at: paths, pid, without: []) }
-            try await announce(task, isStarting: true)
-        }
+        files: NameFiles.Paths?
+    ) async throws {
+        if let files { try writeFiles(plan, at: files, pid, without: []) }
         // Only a process tells which ids the container's users have on the node.
         let owners = try OwnerMap(of: pid)
         if owners.isRemapped {
@@ -219,7 +129,6 @@ final class TaskConnections: Sendable {
         }
         try await waitForServices(task.id)
         try await gates.open(in: pid, after: plan.interfaceSettings)
-        return true
     }
 
     /// Follows labels that have changed since containers were connected.
@@ -250,14 +159,17 @@ final class TaskConnections: Sendable {
     }
 
     /// Gives a task its names; a healthy one also takes over the host ports of the one it replaces.
-    private func announce(_ task: SwarmTask, isStarting: Bool) async throws {
-        guard let plan = plan(task) else { return }
-        let exposed = exposedPorts.of(container: task.status.container?.id ?? "")
+    func announce(
+        _ plan: TaskPlan,
+        of task: SwarmTask,
+        isStarting: Bool,
+        exposed: ExposedPorts
+    ) async throws {
+        let exposed = exposed.of(container: task.status.container?.id ?? "")
         let endpoints = plan.endpoints(isStarting: isStarting, exposed: exposed)
         if !endpoints.isEmpty || task.isAttachment {
             try await names.announce(endpoints, of: task.id, isStarting: isStarting)
         }
-        if isStarting || task.isAttachment { note(plan, of: task, isNews: true) }
         guard !isStarting, !plan.hostPorts.isEmpty else { return }
         let id = OverlayID(task.id)
         _ = await plane.change { tables in
@@ -278,13 +190,7 @@ final class TaskConnections: Sendable {
 
     func admit(_ task: TaskID) { starting.withLock { $0.removeValue(forKey: task) }?.finish() }
 
-    private func note(_ plan: TaskPlan, of task: SwarmTask, isNews: Bool) {
-        let container = standalone[task.id]?.container ?? task.status.container?.id ?? ""
-        events.connect(task.id, container, to: plan.attachments.map(\.network), isNews: isNews)
-    }
-
-    /// Removes the task's resolver, names, interfaces and secrets.
-    private func unwire(_ task: TaskID) async throws {
+    func disconnect(_ task: TaskID) async throws {
         // A container that is removed while others are adopted would be added again.
         for await state in readiness.values() where !state.isAdopting { break }
         let interfaces = container(task)?.legs ?? []
@@ -300,8 +206,6 @@ final class TaskConnections: Sendable {
         _ = await plane.detach(OverlayID(task)) { [self] in
             try? await withdraw(interfaces, of: task)
         }
-        try folders.empty(task)
-        events.disconnect(task)
         if let process { PauseContainer.end(process) }
     }
 
@@ -344,7 +248,7 @@ final class TaskConnections: Sendable {
         for record in records where record.setup.name != "" {
             guard let pid = try await names.process(of: record.id) else { continue }
             let plan = TaskPlan(record, in: assignment)
-            events.connect(
+            node.containers.events.connect(
                 record.id,
                 record.container,
                 to: plan.attachments.map(\.network),
@@ -357,7 +261,7 @@ final class TaskConnections: Sendable {
             guard let plan = TaskPlan(task, in: assignment, hostname: ""),
                 let (pid, ports) = try await process(of: task)
             else { continue }
-            note(plan, of: task, isNews: false)
+            node.containers.note(plan, of: task, isNews: false)
             found.append((plan, plan.container(pid: pid, ports: ports)))
         }
         return found

@@ -106,7 +106,7 @@ package struct NameFolders: Sendable {
             return IPv4Address(String(first)).map { "\(IPv4Address($0.value &+ 1))" }
         }
         if found.isEmpty {
-            throw AgentHooks.Refusal(description: "unable to derive the IP value for host-gateway")
+            throw TaskRefusal(description: "unable to derive the IP value for host-gateway")
         }
         return found
     }

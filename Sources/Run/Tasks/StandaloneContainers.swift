@@ -1,7 +1,7 @@
 package import Agent
 import Base
 package import DataPlane
-import DockerWire
+package import DockerWire
 import JSONWire
 package import Logging
 package import Node
@@ -15,14 +15,14 @@ package import Waiting
 ///
 /// It stores what users have asked for, and passes it to `Work`, which connects the containers.
 package final class StandaloneContainers: Sendable {
-    struct Entry {
-        var record: StandaloneContainer
+    package struct Entry {
+        package var record: StandaloneContainer
         /// The number of starts that are under way.
         var holds = 0
         /// The number of networks of the engine that it is about to join.
-        var joins = 0
+        package var joins = 0
         /// Whether it has left the swarm's last network, or the node leaves the swarm.
-        var isLeaving = false
+        package var isLeaving = false
         fileprivate var revision: UInt64 = 0
         fileprivate var generation: UInt64 = 0
         fileprivate var report: StandaloneReport?
@@ -41,8 +41,8 @@ package final class StandaloneContainers: Sendable {
     /// How long a user waits for the managers and the node's networks; Docker waits as long.
     private static let timeout = Duration.seconds(20)
 
-    let folders: TaskFolders
-    let gates: Gates
+    package let folders: TaskFolders
+    package let gates: Gates
     private let orders: Watched<NodeOrders>
     private let tellWork: @Sendable ([StandaloneTask]) -> Void
     private let folder: SwarmFolder
@@ -89,7 +89,7 @@ package final class StandaloneContainers: Sendable {
     // MARK: For users' requests
 
     /// The engine once its containers are known, which takes a moment after a start of the node.
-    func engine() async throws(DockerFault) -> EngineClient {
+    package func engine() async throws(DockerFault) -> EngineClient {
         guard let engine = await wait(for: { $0.engine }) else {
             throw DockerFault(503, "the node is not connected to its container engine yet")
         }
@@ -99,7 +99,7 @@ package final class StandaloneContainers: Sendable {
     /// Lets `start` start a container that has its addresses, and returns once its program runs.
     ///
     /// `start` returns whether the engine has started it.
-    func starting(_ id: TaskID, _ start: () async -> Bool) async throws {
+    package func starting(_ id: TaskID, _ start: () async -> Bool) async throws {
         defer {
             post(id) { $0.holds = max(0, $0.holds - 1) }
             content.change { $0.failures[id] = nil }
@@ -119,7 +119,7 @@ package final class StandaloneContainers: Sendable {
     }
 
     /// Stores a new container; returns the record of another request that has just added it.
-    func add(_ record: StandaloneContainer) async throws -> TaskID {
+    package func add(_ record: StandaloneContainer) async throws -> TaskID {
         var id = record.id
         tell { content in
             if let known = content.entries.values.first(where: {
@@ -137,7 +137,7 @@ package final class StandaloneContainers: Sendable {
     /// Changes a container, stores that, and waits until its networks have followed.
     ///
     /// `rewires`: whether its interfaces or names depend on the change.
-    func change(
+    package func change(
         _ id: TaskID,
         rewires: Bool = false,
         _ edit: (inout Entry) -> Void = { _ in }

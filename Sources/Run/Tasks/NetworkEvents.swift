@@ -1,11 +1,11 @@
-import DockerWire
+package import DockerWire
 import Manager
 package import SwarmCore
 import Synchronization
-import Waiting
+package import Waiting
 
 /// Events that a node keeps for `docker events`.
-protocol EventSource: Sendable {
+package protocol EventSource: Sendable {
     /// The number of events so far.
     var count: Watched<Int> { get }
     /// The events after the first `seen`, as far as they are kept, and the number of all.
@@ -23,7 +23,7 @@ package final class NetworkEvents: EventSource {
         var count = 0
     }
 
-    let count = Watched(0)
+    package let count = Watched(0)
     private let content = Mutex(Content())
 
     package init() {}
@@ -58,7 +58,7 @@ package final class NetworkEvents: EventSource {
         connect(task, container, to: [], isNews: true)
     }
 
-    func events(after seen: Int) -> ([SwarmEvent], count: Int) {
+    package func events(after seen: Int) -> ([SwarmEvent], count: Int) {
         content.withLock { ($0.events.suffix(max(0, $0.count - seen)), $0.count) }
     }
 }

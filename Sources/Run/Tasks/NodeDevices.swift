@@ -2,15 +2,18 @@ import Base
 import FoundationEssentials
 
 /// The devices that tasks may have on this node.
-struct NodeDevices: Sendable {
+package struct NodeDevices: Sendable {
     /// Managers store the list.
     private static let countMax = 256
 
     /// Paths of devices or of their directories; a last `*` stands for any end of a name.
     let allowed: [String]
 
+    /// Takes `engine.devices`.
+    package init(allowed: [String]) { self.allowed = allowed }
+
     /// Those that exist now, with the entries of directories.
-    var offered: [String] {
+    package var offered: [String] {
         let found = allowed.flatMap { path -> [String] in
             guard path.last == "*" else {
                 return FileManager.default.fileExists(atPath: path)

@@ -1,0 +1,71 @@
+package import Agent
+package import Logging
+package import Node
+package import NodeStore
+package import SwarmCore
+package import Transfers
+package import Waiting
+
+/// What the daemon's configuration says about containers.
+package struct TaskSettings: Sendable {
+    /// Where containers get their secrets and configs from.
+    let runtimeDirectory: String
+    package let socket: MountedSocket
+    package let devices: NodeDevices
+
+    /// Takes the three settings.
+    package init(runtimeDirectory: String, socket: MountedSocket, devices: NodeDevices) {
+        (self.runtimeDirectory, self.socket, self.devices) = (runtimeDirectory, socket, devices)
+    }
+}
+
+/// All that a running node keeps for its containers.
+package final class NodeContainers: Sendable {
+    package let node: AgentNode
+    package let folders: TaskFolders
+    package let gates: Gates
+    package let standalone: StandaloneContainers
+    package let events = NetworkEvents()
+    package let images: ImageStore
+    package let volumes = NodeVolumes()
+    let orders: Watched<NodeOrders>
+    let folder: SwarmFolder
+    let settings: TaskSettings
+    let logger: Logger
+
+    /// Reads the stored standalone containers; `tellWork` gets them after each change.
+    package init(
+        _ node: AgentNode,
+        _ orders: Watched<NodeOrders>,
+        _ folder: SwarmFolder,
+        _ settings: TaskSettings,
+        _ logger: Logger,
+        tellWork: @escaping @Sendable ([StandaloneTask]) -> Void
+    ) {
+        (self.node, self.orders, self.folder, self.settings, self.logger) = (
+            node, orders, folder, settings, logger
+        )
+        folders = TaskFolders(of: node.id, in: settings.runtimeDirectory)
+        gates = Gates(stateDirectory: folder.stateDirectory)
+        images = ImageStore(platform: node.platform)
+        standalone = StandaloneContainers(
+            orders,
+            folder,
+            folders,
+            gates,
+            logger,
+            tellWork: tellWork
+        )
+    }
+
+    /// The node's `TaskHost`.
+    package func host(with networks: any TaskNetworks) -> any TaskHost {
+        TaskConnections(own: self, networks: networks)
+    }
+
+    /// Notes a container's networks for `docker events`; `isNews`: false if an earlier run has connected it.
+    package func note(_ plan: TaskPlan, of task: SwarmTask, isNews: Bool) {
+        let container = standalone[task.id]?.container ?? task.status.container?.id ?? ""
+        events.connect(task.id, container, to: plan.attachments.map(\.network), isNews: isNews)
+    }
+}

@@ -1,0 +1,167 @@
+import Agent
+import DockerWire
+import JSONWire
+import Logging
+import Node
+import NodeStore
+import SwarmCore
+import Transfers
+import Waiting
+
+/// Gives tasks and standalone containers their builds, volumes, files, gates and networks.
+struct TaskConnections: TaskHost {
+    let own: NodeContainers
+    let networks: any TaskNetworks
+    let exposedPorts = ExposedPorts()
+
+    private var assignment: Assignment { own.orders.value.assignment ?? Assignment() }
+
+    /// Nil for a task on the machine's own network, and for a container that was removed.
+    private func plan(_ task: SwarmTask) -> TaskPlan? {
+        if task.isAttachment { return own.standalone[task.id].map { TaskPlan($0, in: assignment) } }
+        return TaskPlan(task, in: assignment, hostname: own.node.hostname(of: task))
+    }
+
+    // MARK: The machine
+
+    var devices: [String] { own.settings.devices.offered }
+    var processes: Set<Int32>? { networks.processes }
+
+    func connected(_ engine: EngineClient) async throws {
+        try await networks.follow(engine.settings)
+        try await own.standalone.find(in: engine)
+    }
+
+    func review(_ containers: [JSONValue], _ engine: EngineClient) async {
+        let known = own.standalone.byContainer
+        await own.gates.findStrays(
+            containers.filter { known[$0["Id"]?.stringValue ?? ""] == nil },
+            engine
+        )
+    }
+
+    func settled(_ id: TaskID, _ report: StandaloneReport) { own.standalone.note(report, of: id) }
+
+    func warn(_ text: String) { own.logger.warning("\(text)") }
+
+    // MARK: Creating
+
+    func isOnHost(_ task: SwarmTask) -> Bool { assignment.isOnHost(task) }
+
+    func engineNetworks(_ task: SwarmTask) -> [Network] { assignment.engineNetworks(of: task) }
+
+    func findBuild(_ spec: ContainerSpec, _ engine: EngineClient) async throws -> String {
+        try await own.images.reference(for: spec, engine)
+    }
+
+    func checkStart(_ task: SwarmTask, _ engine: EngineClient) async throws {
+        if !task.isAttachment, own.folder.isHeld { throw TaskNotReady(SwarmFolder.holdReason) }
+        try await own.volumes.check(task, engine)
+    }
+
+    func place(_ task: SwarmTask) async throws -> [Mount] {
+        // A container that cannot be connected is not created.
+        if !isOnHost(task) { try await networks.waitUntilReady() }
+        let all = try ContainerFile.all(of: task, on: own.node, from: assignment.files)
+        return try own.folders.write(all, for: task.id)
+    }
+
+    func adjust(
+        _ body: JSONValue,
+        _ task: SwarmTask,
+        _ engine: EngineClient
+    ) async throws -> JSONValue {
+        for warning in own.settings.socket.warnings(body) {
+            own.logger.warning("\(warning)", metadata: ["task": "\(task.displayName)"])
+        }
+        let label = task.template.value.serviceAnnotations.labels[ContainerLabel.socket]
+        let body = own.settings.socket.rewrite(body, serviceLabel: label)
+        if isOnHost(task) { return body }
+        do {
+            return try await own.gates.add(to: body, of: task.id, isTask: true, engine)
+        } catch let fault as DockerFault {
+            throw TaskRefusal(description: fault.message)
+        }
+    }
+
+    // MARK: Starting
+
+    func prepare(_ task: SwarmTask, _ container: String) throws {
+        try own.gates.names.complete(
+            task.id,
+            container: container,
+            hostname: plan(task)?.hostname ?? ""
+        )
+    }
+
+    func wire(_ task: SwarmTask, _ pid: Int32) async throws -> [PortConfig] {
+        try await networks.waitUntilReady()
+        var files: NameFiles.Paths?
+        if task.isAttachment {
+            files = try await own.standalone.prepare(
+                task.id,
+                pid,
+                networks.ports(of: task.id),
+                networks.plane
+            )
+        }
+        guard let plan = plan(task) else { return [] }
+        let ports = try await networks.connect(plan, of: task.id, pid, files: files)
+        if files != nil, own.standalone[task.id]?.pause != nil {
+            try PauseContainer.copy(
+                own.gates.names.paths(of: task.id),
+                to: own.folders,
+                of: task.id
+            )
+        }
+        return ports
+    }
+
+    func serve(_ task: SwarmTask, _ pid: Int32) async throws {
+        if let plan = plan(task) { try await networks.serve(plan, of: task.id, pid) }
+    }
+
+    func release(
+        _ task: SwarmTask,
+        _ pid: Int32,
+        _ isClosed: Bool,
+        _ engine: EngineClient
+    ) async throws -> Bool {
+        guard let plan = plan(task), isClosed || own.gates.isWaiting(pid) else { return false }
+        var files: NameFiles.Paths?
+        if !task.isAttachment {
+            files = own.gates.names.paths(of: task.id)
+            if files == nil, let id = task.status.container?.id {
+                files = NameFiles.Paths(
+                    of: try await engine.get("/containers/\(id)/json"),
+                    by: engine
+                )
+            }
+            try await networks.announce(plan, of: task, isStarting: true, exposed: exposedPorts)
+            own.note(plan, of: task, isNews: true)
+        }
+        try await networks.open(plan, of: task, pid, files: files)
+        return true
+    }
+
+    func announce(_ task: SwarmTask) async throws {
+        guard let plan = plan(task) else { return }
+        try await networks.announce(plan, of: task, isStarting: false, exposed: exposedPorts)
+        if task.isAttachment { own.note(plan, of: task, isNews: true) }
+    }
+
+    // MARK: Stopping
+
+    func drain(_ task: TaskID) async throws { try await networks.drain(task) }
+
+    func unwire(_ task: TaskID) async throws {
+        try await networks.disconnect(task)
+        try own.folders.empty(task)
+        own.events.disconnect(task)
+    }
+
+    func clear(_ task: TaskID) throws {
+        try own.folders.remove(task)
+        try own.gates.names.remove(task)
+    }
+}
