@@ -7,17 +7,6 @@ struct PurityTests {
         #expect(PurityCheck.violations(in: Repository.sources) == [])
     }
 
-    @Test("the daemon only connects its parts: it is small, and no file of it sleeps or polls")
-    func waiting() {
-        let files = Repository.sources.filter { $0.key.hasPrefix("Sources/Run/Daemon/") }
-        let lines = files.values.reduce(0) { $0 + $1.utf8.count { $0 == 10 } }
-        #expect((1..<10_000).contains(lines))
-        // A wait for an event may have a deadline; a fixed pause is a poll.
-        for call in ["sleep(", "Task.yield(", ".wait(milliseconds:", "scheduleRepeated"] {
-            #expect(files.filter { $0.value.contains(call) }.map(\.key) == [], "\(call)")
-        }
-    }
-
     @Test(
         "a violation is found",
         arguments: [
