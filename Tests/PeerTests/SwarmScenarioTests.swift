@@ -67,6 +67,9 @@ struct SwarmScenarioTests {
     )
     func builds() async throws { try await run("builds") }
 
+    @Test("a container that is created from what inspect has shown behaves as before")
+    func recreating() async throws { try await run("recreating") }
+
     @Test("a plan says what the deploy then does")
     func plan() async throws { try await run("plan") }
 

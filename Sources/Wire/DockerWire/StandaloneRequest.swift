@@ -24,8 +24,23 @@ package struct StandaloneRequest: Sendable {
         networks = (endpoints.isEmpty ? [JSONMember(mode, [:])] : endpoints).map {
             JSONMember(["", "default"].contains($0.key) ? "bridge" : $0.key, $0.value)
         }
-        if networks.allSatisfy({ DockerCall.localNetworks.contains($0.key) }) { return nil }
+        let names = networks.map(\.key) + [mode]
+        if names.allSatisfy({
+            ["", "default"].contains($0) || DockerCall.localNetworks.contains($0)
+        }) {
+            return nil
+        }
         self.body = body
+    }
+
+    /// The warning if a user, and not `inspect`, has given one of these networks a hardware address.
+    package func warnings(on overlays: [JSONMember]) -> [String] {
+        let isChosen = overlays.contains {
+            ($0.value["MacAddress"].isSet || body["MacAddress"].isSet)
+                && !$0.value["NetworkID"].isSet
+        }
+        return isChosen
+            ? ["--mac-address is ignored on a swarm's network; it follows from --ip"] : []
     }
 
     /// Throws: `DockerFault` for an option that a container on a swarm's network cannot have.
@@ -52,7 +67,11 @@ extension StandaloneContainer.Connection {
         let addresses = settings["IPAMConfig"]
         let refusals: [(flag: String, value: JSONValue?, advice: String)] = [
             ("--link", settings["Links"], "use the other container's name"),
-            ("--mac-address", settings["MacAddress"], "leave it out; it follows from --ip"),
+            (
+                "--mac-address",
+                settings["MacAddress"].isDerivedAddress ? nil : settings["MacAddress"],
+                "leave it out; it follows from --ip"
+            ),
             ("--ip6", addresses?["IPv6Address"], "choose an address with --ip"),
             ("--link-local-ip", addresses?["LinkLocalIPs"], "leave it out"),
             ("--network driver-opt", settings["DriverOpts"], "leave it out"),
@@ -69,6 +88,9 @@ extension JSONValue? {
 
     /// The names of an object's members.
     package var keys: [String] { (self?.objectValue ?? []).map(\.key) }
+
+    /// Whether it is a hardware address of the kind that `inspect` shows.
+    fileprivate var isDerivedAddress: Bool { self?.stringValue?.hasPrefix("02:42:") == true }
 
     /// Whether a client has given the member a value.
     var isSet: Bool {

@@ -29,22 +29,47 @@ struct StandaloneRoutes: Sendable {
                 connections.append(try connection(network))
             }
         }
-        if connections.isEmpty { return nil }
-        try wanted.check()
+        let overlays = wanted.networks.filter { network in !local.contains { $0.key == network.key }
+        }
+        var isModeLocal =
+            ["", "default"].contains(wanted.mode) || local.contains { $0.key == wanted.mode }
+        // Watchtower names any one network of the old container, and connects the others afterwards.
+        if !isModeLocal, !overlays.contains(where: { $0.key == wanted.mode }) {
+            isModeLocal = await isLocal(wanted.mode)
+        }
+        if connections.isEmpty, isModeLocal { return nil }
         let engine = try await containers.engine()
-        if engine.isPodman, !local.isEmpty { throw Self.podmanRefusal }
+        var hasGate = true
+        do {
+            try wanted.check()
+            if engine.isPodman, !local.isEmpty { throw Self.podmanRefusal }
+        } catch {
+            // `inspect` shows this for a container of the engine that was connected to the swarm later.
+            guard isModeLocal, overlays.allSatisfy({ $0.value["NetworkID"] ?? "" != "" }) else {
+                throw error
+            }
+            hasGate = false
+        }
         let id = Self.newID()
         var (request, user): (ClientRequest, String?) = (request, nil)
         do {
-            request.body = try await containers.gates.add(to: body, of: id, isTask: false, engine)
-                .bytes
+            var body = body
+            if hasGate {
+                body["MacAddress"] = nil
+                body = try await containers.gates.add(to: body, of: id, isTask: false, engine)
+            } else {
+                body["NetworkingConfig"] = ["EndpointsConfig": .object(local)]
+            }
+            request.body = body.bytes
             var reply = try await proxy.send(request).checked()
             user = reply.json?["Id"]?.stringValue
             var record = StandaloneContainer(id: id, container: user ?? "")
-            (record.hasGate, record.mode, record.connections) = (true, wanted.mode, connections)
-            for network in local { try await join(network, record) }
+            (record.hasGate, record.mode, record.connections) = (hasGate, wanted.mode, connections)
+            for network in local where hasGate { try await join(network, record) }
             _ = try await containers.add(record)
-            let warnings = connections.flatMap(\.aliases).compactMap(TaskPlan.warning)
+            let warnings =
+                connections.flatMap(\.aliases).compactMap(TaskPlan.warning)
+                + wanted.warnings(on: overlays)
             if var created = reply.json, !warnings.isEmpty {
                 created["Warnings"] = .strings(created["Warnings"].texts + warnings.prefix(20))
                 reply.body = .json(created)
