@@ -206,16 +206,30 @@ static void become_init(char **environment, long waggle) {
 }
 #endif
 
+static int is_same(const char *one, const char *other) {
+    while (*one && *one == *other) one++, other++;
+    return *one == *other;
+}
+
+// The gate may come before the image's own docker-init in PATH. Returns if the image has none.
+static void run_hidden_init(char **arguments, char **environment) {
+    call(EXECVE, "/usr/bin/docker-init", arguments, environment);
+    call(EXECVE, "/bin/docker-init", arguments, environment);
+}
+
 // `stack` has the number of arguments, the arguments and the environment; each list ends with 0.
 _Noreturn void begin(long *stack) {
     char **command = (char **)stack + 3, **environment = (char **)stack + stack[0] + 2;
+    // The engine starts the gate as /sbin/docker-init; under these names, the container's command does.
+    const int is_nested = stack[0] > 0 && (is_same(command[-2], "docker-init") || is_same(command[-2], "/usr/sbin/docker-init"));
+    if (is_nested) run_hidden_init(command - 2, environment);
     if (stack[0] < 3) {
         PUT(2, "waggle: no command specified\n");
         leave(EXIT_OWN_FAULT);
     }
     handle_stop_signals();
     // Without Waggle, errors go to the container's log.
-    long waggle = is_waggle_gone() ? 2 : wait_for_waggle();
+    long waggle = is_nested || is_waggle_gone() ? 2 : wait_for_waggle();
     use_capabilities();
     char buffer[PATH_BYTES];
     const char *path = find(command[0], environment, buffer, waggle);
