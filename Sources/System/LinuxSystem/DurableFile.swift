@@ -10,9 +10,13 @@ package enum DurableFile {
     package static func replace(_ path: String, with bytes: [UInt8]) throws(SystemError) {
         let fresh = path + ".new"
         let file = try open(fresh, O_WRONLY | O_CREAT | O_TRUNC)
+        // After a failure it would take space on a disk that is full.
+        var isKept = false
+        defer { if !isKept { unsafe unlink(fresh) } }
         try write(bytes, to: file.raw, at: 0)
         try sync(file.raw, fresh)
         if unsafe rename(fresh, path) != 0 { throw .last("rename \(fresh)") }
+        isKept = true
         let folder = path.lastIndex(of: "/").map { String(path[..<$0]) } ?? "."
         try syncDirectory(folder.isEmpty ? "/" : folder)
     }

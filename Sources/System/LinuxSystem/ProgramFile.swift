@@ -16,6 +16,8 @@ package enum ProgramFile {
             String(path[..<(path.lastIndex(of: "/") ?? path.startIndex)]), path + ".new"
         )
         try DurableFile.makeDirectories(folder)
+        // It is left only after a failure.
+        defer { unsafe unlink(fresh) }
         try write(bytes, to: fresh, capabilities: capabilities)
         if unsafe access(fresh, X_OK) != 0 { throw .last("execute \(fresh)") }
         // A container engine creates a directory where the source of a mount is missing.

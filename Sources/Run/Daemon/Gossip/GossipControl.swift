@@ -210,7 +210,7 @@ actor GossipControl {
             stateDirectory: configuration.stateDirectory,
             logger: logger
         ) { [loop] in (try? loop.later { state in state.followGossip() }) != nil }
-        for warning in plan.warnings { logger.warning("\(warning)") }
+        for warning in plan.warnings + plan.passing.texts { logger.warning("\(warning)") }
         running.withLock { $0 = service }
         note.withLock { show($0) }
         try await loop.perform { [memberNews, weak self] state in

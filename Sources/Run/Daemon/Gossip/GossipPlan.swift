@@ -26,6 +26,7 @@ struct GossipPlan {
     private(set) var earlierMembers: [SeedAddress] = []
     /// One sentence each.
     var warnings: [String] = []
+    private(set) var passing = StartProblems()
 
     /// `keys`: a swarm's; nil for the configured ones.
     ///
@@ -60,7 +61,7 @@ struct GossipPlan {
         } catch {
             // A full disk must not stop DNS. Without the file, the clock still gives a higher
             // incarnation.
-            warnings.append("gossip: cannot store the incarnation number: \(error)")
+            passing.incarnation = (incarnation, "\(error)")
         }
         settings = GossipSettings(
             name: NodeName(name),
@@ -77,12 +78,7 @@ struct GossipPlan {
             switch gossip.delegate {
             case .networkdb:
                 let times = files.times()
-                if times == nil {
-                    warnings.append(
-                        "gossip.times in the state directory cannot be read; changes from this node are "
-                            + "delayed until it has caught up"
-                    )
-                }
+                passing.lacksTimes = times == nil
                 settings.speakTables(times: (times ?? .none).next)
                 // The nanoseconds distinguish two starts if incarnations cannot be stored.
                 let boot = UInt64(incarnation) << 32 | UInt64(Clock.unixTime().nanoseconds)

@@ -47,6 +47,8 @@ final class GossipService: Sendable {
 
     private struct State {
         var health: GossipHealth
+        var passing: StartProblems
+        let files: GossipFiles
 
         /// Names that members with different ids share; members with the same id are runs of one
         /// machine.
@@ -99,7 +101,13 @@ final class GossipService: Sendable {
         let told = plan.settings.advertised ?? node.endpoint
         let port = told.port == 0 ? node.endpoint.port : told.port
         let endpoint = SocketEndpoint(address: told.address, port: port)
-        state = Mutex(State(health: GossipHealth(endpoint: endpoint, isOfSwarm: plan.isOfSwarm)))
+        state = Mutex(
+            State(
+                health: GossipHealth(endpoint: endpoint, isOfSwarm: plan.isOfSwarm),
+                passing: plan.passing,
+                files: files
+            )
+        )
         self.logger = logger
         warnings = plan.warnings
         ownID = NodeMeta(plan.settings.meta.span)?.id
@@ -283,7 +291,10 @@ final class GossipService: Sendable {
                 metadata: ["name": "\(String(decoding: meta.name, as: UTF8.self))"]
             )
         case .died(let node), .left(let node):
-            state.withLock { _ = $0.metas.removeValue(forKey: node) }
+            state.withLock { state in
+                state.metas[node] = nil
+                state.conflicts.remove(node)
+            }
         case .reaped(let node):
             state.withLock { state in
                 state.metas[node] = nil
@@ -296,13 +307,17 @@ final class GossipService: Sendable {
         }
     }
 
-    /// Current problems, one sentence each.
+    /// Current problems, one sentence each; a write that has failed is tried again first.
     var problems: [String] {
         let (conflicts, claims, health) = state.withLock {
             ($0.conflicts.sorted(), $0.claims, $0.health)
         }
         let silence = health.problem { OwnAddress.innerInterface(of: $0) }
-        return warnings + (silence.map { [$0] } ?? [])
+        let passing = state.withLock { state in
+            state.passing.review(state.files)
+            return state.passing.texts
+        }
+        return warnings + passing + (silence.map { [$0] } ?? [])
             + conflicts.map { "gossip: two nodes claim the name \($0)" }
             + claims.map { "gossip: two machines have the name \($0); rename one of them" }
     }
