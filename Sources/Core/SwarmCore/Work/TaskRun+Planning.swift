@@ -35,6 +35,7 @@ extension TaskRun {
 
     /// The exit codes of a gate whose system call was refused, and of one that seccomp has killed.
     private static let gateFaults: [Int32] = [125, 159]
+    static let gateFailure = "starting container failed: it cannot wait for its networks"
 
     /// Decides whether the task has ended or must end.
     private mutating func judge() {
@@ -53,7 +54,7 @@ extension TaskRun {
             case .exited(let code, _)
             where process.isReleased == .no && Self.gateFaults.contains(code):
                 fail(
-                    "starting container failed: it cannot wait for its networks (exit code \(code)); "
+                    "\(Self.gateFailure) (exit code \(code)); "
                         + "allow Unix sockets in its seccomp or AppArmor profile"
                 )
             case .exited(let code, let cause):
