@@ -13,7 +13,6 @@ package struct Page: Sendable {
         "zone": ["swarm", "zone"],
         "explain": ["explain"],
     ]
-    private static let logLinesMax = 50
     private static let policy =
         "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; "
         + "base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
@@ -55,8 +54,18 @@ package struct Page: Sendable {
             ["name", "type", "sandbox", "service", "node"].contains($0.name)
         }
         do {
-            if name == "logs" {
-                return try await logs(of: query.first { $0.name == "service" }?.value ?? "")
+            if name == "logs" || name == "checks" {
+                guard showsLogs else {
+                    return .failure(
+                        403,
+                        "Logs may hold secrets. To see them, run 'waggle ui --logs'."
+                    )
+                }
+                let output = try await ServiceOutput(
+                    of: query.first { $0.name == "service" }?.value ?? "",
+                    at: daemon
+                )
+                return name == "logs" ? try await output.logs() : await output.checks()
             }
             guard let route = Self.routes[name] else { return .failure(404, "no such page") }
             return try await daemon.send(
@@ -65,33 +74,6 @@ package struct Page: Sendable {
         } catch {
             return .failure(502, "\(error)")
         }
-    }
-
-    /// The newest lines of a service's tasks, each after its time.
-    private func logs(of service: String) async throws -> APIResponse {
-        guard showsLogs else {
-            return .failure(403, "Logs may hold secrets. To see them, run 'waggle ui --logs'.")
-        }
-        let flags = ["stdout", "stderr", "timestamps"].map { APIRequest.Parameter($0, "1") }
-        let response = try await daemon.send(
-            APIRequest(
-                method: "GET",
-                path: ["services", service, "logs"],
-                query: flags + [.init("tail", "20")]
-            )
-        )
-        guard response.status == 200 else { return response }
-        var (rest, text) = (response.body[...], [UInt8]())
-        // Each frame has a head of 8 bytes, unless the service has a terminal.
-        while rest.count >= 8, rest.first ?? 0 <= 3, rest.dropFirst().starts(with: [0, 0, 0]) {
-            let size = rest.dropFirst(4).prefix(4).reduce(0) { $0 << 8 | Int($1) }
-            text += rest.dropFirst(8).prefix(size)
-            rest = rest.dropFirst(8 + size)
-        }
-        let lines = String(decoding: text + rest, as: UTF8.self).split(whereSeparator: \.isNewline)
-        return .json(
-            .strings(lines.sorted().suffix(Self.logLinesMax).map { String($0.prefix(2_000)) })
-        )
     }
 
     /// The time of the comparison tells nothing.

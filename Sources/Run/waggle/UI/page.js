@@ -46,14 +46,24 @@ function show(id, items, draw, empty) {
   byID(id).replaceChildren(...nodes);
 }
 
+// `faults` is null while a node's list is unknown.
+const nodeFaults = node => node.faults ?? [node.problem].filter(Boolean);
+
+function nodeState(node) {
+  const number = nodeFaults(node).length;
+  if (node.state !== "ready") return mood(node.state);
+  if (number) return mood("failed", count(number, "problem"));
+  return node.faults ? mood("ready") : mood("unknown", "ready, health unknown");
+}
+
 function drawNode(node) {
   const tasks = Object.entries(node.tasks).filter(([state]) => state !== "shutdown")
     .map(([state, number]) => mood(node.state === "down" ? "down" : state, `${number} ${state}`));
   return element("li", "",
-    line(element("strong", "", link("node", node.id, node.name)), element("span", "end", mood(node.state))),
+    line(element("strong", "", link("node", node.id, node.name)), element("span", "end", nodeState(node))),
     line(quiet(node.role), quiet(node.address), node.availability !== "active" && mood(node.availability)),
     line(tasks.length ? tasks : quiet("no tasks")),
-    node.problem && element("p", "bad", node.problem));
+    nodeFaults(node).map(text => element("p", "bad", text)));
 }
 
 function drawUpdate({ update, desired }) {
@@ -64,7 +74,8 @@ function drawUpdate({ update, desired }) {
 }
 
 function serviceMood(service) {
-  const hasFailed = service.failed || MOODS[service.update?.state] === "bad";
+  if (!service.faults) return "busy";
+  const hasFailed = service.failed || service.faultCount || MOODS[service.update?.state] === "bad";
   if (hasFailed) return "bad";
   if (service.mode.endsWith("job")) return service.running || service.problemCount ? "busy" : service.completed ? "good" : "quiet";
   if (service.running < service.desired) return service.running ? "busy" : "bad";
@@ -72,18 +83,29 @@ function serviceMood(service) {
 }
 
 function serviceLine(service) {
-  const tasks = service.mode.endsWith("job")
+  const tasks = !service.faults ? "unknown" : service.mode.endsWith("job")
     ? `${service.failed ? "failed" : `${service.running} running`}, ${service.completed} completed`
     : `${service.running}/${service.desired}`;
   return line(element("strong", "", link("service", service.name)), service.stack && quiet(link("filter", service.stack)),
     quiet(service.image), quiet(service.mode), service.ports.map(quiet), element("span", `end ${serviceMood(service)}`, tasks));
 }
 
+function drawFaults({ faults, faultCount }) {
+  const more = faults?.length < faultCount ? [`and ${count(faultCount - faults.length, "more problem")}`] : [];
+  return [...faults ?? [], ...more].map(text => element("p", "bad", text));
+}
+
+// Services that lack tasks come before those with only a problem of their nodes.
+function serviceRank(service) {
+  const rank = ["bad", "busy"].indexOf(serviceMood({ ...service, faultCount: 0 }));
+  return rank >= 0 ? rank : service.faultCount ? 2 : 3;
+}
+
 function drawService(service) {
   const more = service.problemCount - service.problems.length;
   return element("li", "",
     serviceLine(service),
-    drawUpdate(service),
+    drawUpdate(service), drawFaults(service),
     service.problems.map(task => line(quiet(task.name), mood(task.state === "running" ? "" : task.state, task.state), task.reason)),
     service.homes.flatMap(home => home.others.map(other => line(quiet(home.task),
       element("span", other.kind === "earlier" ? "bad" : "", `${other.kind} data of ${other.volumes.join(", ")} is on ${other.node}`),
@@ -98,6 +120,7 @@ function drawNetwork(network) {
 }
 
 function paths(nodes) {
+  if (nodes.every(node => node.state === "unknown")) return [["busy", "Unknown."]];
   const broken = nodes.filter(node => node.state === "ready" && node.brokenPaths.length)
     .map(node => ["bad", `${node.name} cannot reach ${node.brokenPaths.join(", ")}`]);
   const older = nodes.filter(node => !node.probes).map(node => node.name);
@@ -128,7 +151,7 @@ function drawHome(home) {
 }
 
 function drawOpenService({ service, schedule, build }) {
-  return element("li", "", serviceLine(service), drawUpdate(service),
+  return element("li", "", serviceLine(service), drawUpdate(service), drawFaults(service),
     build && line(quiet("local build"), build),
     schedule && line(quiet("schedule"), `${schedule.text} (${schedule.zone})`,
       schedule.last && [quiet("last run"), date(schedule.last)], schedule.next && [quiet("next"), date(schedule.next)]));
@@ -151,7 +174,8 @@ function drawDetails(swarm) {
 function drawSwarm(swarm) {
   const filter = (view().get("filter") ?? "").trim().toLowerCase();
   const matches = (...texts) => texts.some(text => text?.toLowerCase().includes(filter));
-  const services = swarm.services.filter(service => matches(service.name, service.stack));
+  const services = swarm.services.filter(service => matches(service.name, service.stack))
+    .sort((one, other) => serviceRank(one) - serviceRank(other));
   const nodes = swarm.nodes.filter(node => matches(node.name));
   const empty = text => filter ? "Nothing matches the filter." : text;
   show("nodes", nodes.length || !services.length ? nodes : swarm.nodes, drawNode, empty("No nodes."));
@@ -196,11 +220,14 @@ async function refresh() {
 
 async function refreshRemote() {
   const query = view();
-  const route = query.has("service") ? "logs" : query.has("node") && "problems";
-  if (!route) return;
+  const routes = query.has("service") ? ["logs", "checks"] : query.has("node") ? ["problems"] : [];
+  await Promise.all(routes.map(route => showRemote(route, query)));
+}
+
+async function showRemote(route, query) {
   const lines = await get(`${route}?${query}`).catch(error => [error.message]);
   if (`${query}` !== `${view()}`) return;
-  if (route === "logs") show("logs", [lines.join("\n") || "No lines."], text => text);
+  if (route !== "problems") show(route, [lines.join("\n") || "None."], text => text);
   else show("problems", lines, text => element("li", "bad", text), "None.");
 }
 
@@ -217,7 +244,7 @@ function openView() {
   byID("filter").value = view().get("filter") ?? "";
   document.title = [view().get("service"), "Waggle"].filter(Boolean).join(" · ");
   shown.clear();
-  for (const id of ["subject", "tasks", "homes", "history", "logs", "problems"]) byID(id).replaceChildren();
+  for (const id of ["subject", "tasks", "homes", "history", "checks", "logs", "problems"]) byID(id).replaceChildren();
 }
 
 addEventListener("hashchange", () => {

@@ -11,7 +11,7 @@ check "services are created" eval "docker network create -d overlay --opt encryp
     create cache --reserve-memory 9000G ${box[*]} &&
     create migrate --mode replicated-job --restart-condition none --no-resolve-image box:1 sh -c 'exit 3' &&
     create backup --mode replicated-job -l 'waggle.schedule=0 3 * * *' ${box[*]} &&
-    create search --health-cmd false --health-start-period 1h ${box[*]}"
+    create search --constraint node.hostname==node2 --health-cmd 'echo no index; false' --health-interval 1s --health-start-period 1h ${box[*]}"
 eventually "web runs" prints 4/4 docker service ls -f name=web
 check "an update begins" docker service update -d --env-add A=1 web
 
@@ -33,7 +33,17 @@ picture() {
     check "a picture is taken" browse "--window-size=1100,$2" "--screenshot=$SCREENSHOTS/$1.png"
     check "and a narrow, dark one" browse --window-size=500,1400 --force-dark-mode --blink-settings=preferredColorScheme=0 "--screenshot=$SCREENSHOTS/$1-narrow-dark.png"
 }
+first_service() { grep -oP 'id="services".*?#service=\K\w+' "$work/page"; }
+check "failing services come first" prints '^cache$' first_service
+at 2 timeout 60 socat TCP-LISTEN:9090,reuseaddr /dev/null &
+check "a service publishes a port that is held on node2" create held -p 9090:80 --constraint node.hostname==node1 "${box[@]}"
+eventually "the service shows that node's problem" shows '<p class="bad">node2: [^<]*9090'
+check "so does the node" grep -E 'node2</a></strong><span class="end"><span class="bad">[0-9] problem' "$work/page"
+check "the doctor names the service" refuses '9090.*affects held' waggle_on 1 doctor
+check "the metrics count it" prints 'service_problems\{service="held"\} [1-9]' at 1 curl --noproxy '*' -fs 127.0.0.1:9353/metrics
 picture swarm 1000
+check "the service is removed" docker service rm held
+eventually "the problem ends" not prints 9090/tcp get "${url}overview"
 view='#filter=store' check "the URL filters by stack" shows 'href="#service=db"'
 check "which leaves out other services" not grep 'href="#service=web"' "$work/page"
 view='#service=backup' check "a job shows its schedule" shows '0 3 \* \* \* \(UTC\)'
@@ -48,8 +58,9 @@ WAGGLE_SOCKET=$work/1/waggle.sock "$waggle" ui --logs > "$work/url2" &
 ui=$!
 eventually "it starts again with logs" grep http "$work/url2"
 url=$(cat "$work/url2") view='#service=db'
-eventually "the service shows its last lines" shows 'ready for connections'
+eventually "the service shows its last lines" shows 'db\.1 \| ready for connections'
 picture service 600
+view='#service=search' eventually "and the output of a failed health check" shows 'search\.1, exit code 1: no index'
 view=
 check "it asks a task on another node" prints 'on node2' get "${url}explain?name=web&sandbox=db"
 check "it has no secret or environment value" not prints 'hidden-|aGlkZGVu' get "${url}overview"
