@@ -8,7 +8,7 @@ struct ClockTests {
     private func run(_ seed: UInt64, defect: SwarmDefect? = nil) -> SwarmWorld {
         var plan = SwarmPlan()
         (plan.seed, plan.managers, plan.hasWrongClocks, plan.defect) = (seed, 3, true, defect)
-        plan.services = 1
+        (plan.services, plan.isUpgrade) = (1, defect == .jumpingTime)
         let world = SwarmWorld(plan)
         world.runWithWrongClocks()
         return world
@@ -32,7 +32,10 @@ struct ClockTests {
         ]
     )
     func defects(_ defect: SwarmDefect, _ text: String) {
-        #expect((1...24).contains { run($0, defect: defect).violation?.contains(text) == true })
+        #expect(
+            (1...12).contains { run($0, defect: defect).violation?.contains(text) == true },
+            "\(defect)"
+        )
     }
 
     @Test(

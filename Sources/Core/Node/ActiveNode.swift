@@ -146,7 +146,7 @@ package struct ActiveNode: ~Copyable {
         switch work {
         case .some(let work):
             all += work.retries.map {
-                RetriedStep(subject: "\($0)", problem: NodeProblem(.node, $1))
+                RetriedStep(subject: "\($0)", problem: NodeProblem(.node, $1, task: $0))
             }
         case .none: break
         }

@@ -13,6 +13,8 @@ package struct NodeFacts: Sendable {
     package var problem: String?
     /// The node's root certificate and the issuer of its own.
     package var tls: NodeDescription.TLS?
+    /// Its whole list; nil until that is known.
+    package var problems: ProblemList?
     /// Nil if they could not be read.
     package var addresses: MachineAddresses?
 
@@ -27,7 +29,7 @@ package struct NodeFacts: Sendable {
             return nil
         }
         description.problem = problem.map { String($0.prefix(Self.problemLengthMax)) }
-        description.tls = tls
+        (description.tls, description.problems) = (tls, problems)
         return description
     }
 }

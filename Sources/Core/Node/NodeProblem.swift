@@ -1,3 +1,4 @@
+package import SwarmCore
 import Base
 
 /// One entry of a node's list of problems, which `waggle status`, `docker info`, the metrics, the
@@ -8,11 +9,14 @@ package struct NodeProblem: Hashable, Sendable {
 
     package let check: Finding.Check
     /// The cause, and after a semicolon what to do.
-    package let text: String
+    package var text: String { entry.text }
+    /// What managers learn of it.
+    package private(set) var entry: ProblemList.Entry
 
-    package init(_ check: Finding.Check, _ text: String) {
+    package init(_ check: Finding.Check, _ text: String, port: UInt16 = 0, task: TaskID? = nil) {
         self.check = check
-        self.text = text
+        entry = ProblemList.Entry(text)
+        (entry.port, entry.task) = (UInt32(port), task)
     }
 
     /// The problem as the doctor reports it.

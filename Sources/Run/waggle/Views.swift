@@ -152,7 +152,12 @@ package enum Views {
                 Table.cell(finding["node"]), Table.cell(finding["problem"]),
                 Table.cell(finding["fix"])
             )
-            return Table.printable("\(node): \(problem). Fix: \(fix)")
+            let services = (finding["services"]?.arrayValue ?? []).map { Table.cell($0) }
+            let more = services.count > 5 ? " and \(services.count - 5) more" : ""
+            let effect =
+                services.isEmpty
+                ? "" : " (affects \(services.prefix(5).joined(separator: ", "))\(more))"
+            return Table.printable("\(node): \(problem)\(effect). Fix: \(fix)")
         }
         let nodes = document["nodes"]?.arrayValue ?? []
         let place =

@@ -90,7 +90,10 @@ extension EngineState {
                 [
                     "Version": .string(podman ?? "20.10.24"), "ApiVersion": .string(apiVersion),
                     "MinAPIVersion": "1.12",
-                    "Components": [["Name": podman == nil ? "Engine" : "Podman Engine"]],
+                    "Components": [
+                        ["Name": podman == nil ? "Engine" : "Podman Engine"],
+                        ["Name": "docker-init"],
+                    ],
                 ]
             )
         case ("GET", "info", 1):

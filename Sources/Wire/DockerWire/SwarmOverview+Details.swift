@@ -66,11 +66,15 @@ extension SwarmOverview {
     private func json(_ task: SwarmTask, _ wait: String?) -> JSONValue {
         let addresses = task.attachments.filter { $0.network != state.ingress }.flatMap(\.addresses)
         return [
-            "name": .string(name(of: task)),
+            "name": .string(name(of: task)), "id": .string("\(task.id)"),
+            "container": .optional(task.status.container.map { _ in task.displayName }),
             "service": .string(task.template.value.serviceAnnotations.name),
             "node": .optional(task.node.flatMap { state.node($0)?.hostname }),
             "nodeID": .optional(task.node?.description),
-            "state": .string(task.isLost(in: state) ? "unknown" : task.observed.name),
+            "state": .string(
+                task.isLost(in: state) || task.isLive && !node.hasLeader
+                    ? "unknown" : task.observed.name
+            ),
             "addresses": .strings(task.isLive ? addresses.map { "\($0.address)" } : []),
             "since": Self.seconds(
                 state.calendar.date(ofStatus: task)

@@ -11,11 +11,13 @@ package struct SwarmOverview {
     static let eventsMax = 30
 
     let state: ClusterState
-    private let node: DockerNode
+    let node: DockerNode
+    private let health: SwarmHealth
 
     package init(_ state: ClusterState, _ node: DockerNode) {
         self.state = state.withVolumeRecords
         self.node = node
+        health = SwarmHealth(state, hasLeader: node.hasLeader)
     }
 
     package func json(events: [PageEvent]) -> JSONValue {
@@ -49,12 +51,14 @@ package struct SwarmOverview {
         return [
             "id": .string("\(other.id)"), "address": .string(other.status.address),
             "name": .string(other.hostname), "role": .string(role ?? "worker"),
-            "state": .string("\(other.status.state)"),
+            "state": .string(node.hasLeader ? "\(other.status.state)" : "unknown"),
             "availability": .string("\(other.spec.availability)"),
             "problem": .optional(other.description?.problem),
+            "faults": health.byNode[other.id].map { .strings($0.map(\.text)) } ?? .null,
             "tasks": .object(
                 counts.sorted { $0.key < $1.key }.map { state, count in
-                    let isLost = state == .running && other.status.state == .down
+                    let isLost =
+                        state == .running && (other.status.state == .down || !node.hasLeader)
                     return JSONMember(isLost ? "unknown" : state.name, .integer(count))
                 }
             ),
@@ -67,6 +71,7 @@ package struct SwarmOverview {
         let (counts, tasks) = (TaskCounts(service, in: state), state.tasks(of: service.id))
         let problems = tasks.filter { $0.shownProblem != "" && $0.observed != .shutdown }
             .sorted { $0.meta.createdAt > $1.meta.createdAt }
+        let faults = health.byService[service.name] ?? []
         let current = tasks.count {
             $0.observed == .running && !$0.isLost(in: state)
                 && $0.template.value.spec == service.spec.task
@@ -98,6 +103,8 @@ package struct SwarmOverview {
                     }.prefix(Self.problemsMax)
                 )
             ),
+            "faults": node.hasLeader ? .strings(faults.prefix(Self.problemsMax)) : .null,
+            "faultCount": .integer(faults.count),
             "problemCount": .integer(problems.count),
             "problems": .array(
                 problems.prefix(Self.problemsMax).map { task -> JSONValue in

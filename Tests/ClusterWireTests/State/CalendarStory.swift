@@ -9,6 +9,13 @@ struct CalendarStory {
     private(set) var snapshot: [UInt8] = []
     private(set) var state = ClusterState()
 
+    static var description: NodeDescription {
+        var (description, entry) = (Full.description("beta"), ProblemList.Entry("in use"))
+        (entry.port, entry.task) = (80, TaskID("task"))
+        description.problems = ProblemList([entry])
+        return description
+    }
+
     init() throws {
         var store = ClusterStore()
         entries = try FormatFixture.entries(rules: 2)
@@ -25,9 +32,11 @@ struct CalendarStory {
         keys.rootCA?.rotation?.publicKey = [1]
         let time = Timestamp(nanoseconds: 1_800_000_000_000_000_000)
         try add(.setKeys(keys), .setCalendar(.init(since: time, date: time.advanced(by: 3_600))))
+        try add(.describeNode(try #require(NodeID("a")), Self.description))
         snapshot = StateSnapshot.bytes(of: state)
         try add(
             .setCalendar(.init(since: time.advanced(by: 1), date: time)),
+            .setNodeRole(try #require(NodeID("b")), .worker),
             .removeNode(try #require(NodeID("b")), isForced: true, blacklistUntil: .zero)
         )
     }

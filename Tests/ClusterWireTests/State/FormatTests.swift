@@ -92,9 +92,9 @@ struct FormatTests {
         for use in marked.volumes.allUses { walk.visit(use) }
         walk.visit(marked.volumes.common)
         walk.visit(marked.builds)
-        walk.visit(
-            try #require(try StateReader.state(of: FormatFixture.snapshot(rules: 5)).cluster?.value)
-        )
+        let dated = try StateReader.state(of: FormatFixture.snapshot(rules: 5))
+        walk.visit(try #require(dated.cluster?.value))
+        for node in dated.allNodes { walk.visit(node) }
         walk.visit(state.ipamState.memory)
         #expect(walk.properties.count > 200)
         // A property that no object of the fixture has set might be missing in the codec.

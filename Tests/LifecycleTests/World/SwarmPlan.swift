@@ -79,7 +79,7 @@ enum SwarmDefect {
     case editAsDeploy
     /// The choice of an image ignores what the service has.
     case unrecordedOrigin
-    /// The swarm keeps rules version 4, under which its time jumps with the clocks.
+    /// The swarm has older rules, under which its time jumps with the clocks.
     case jumpingTime
     /// A certificate that is not valid yet counts as new.
     case noNegativeAge

@@ -34,7 +34,7 @@ extension SwarmWorld {
         view.connected = Set(connected.keys).union([member.id])
         view.isEmpty = member.disk.last == .zero
         view.invitation = plan.defect == .staleIdentity ? nil : member.invitation
-        view.rules = plan.defect == .jumpingTime ? .volumes : machines[place].rules
+        view.rules = machines[place].rules
         view.time = time(of: manager)
         return view
     }

@@ -45,6 +45,9 @@ extension Dispatch {
         switch message {
         case .beat:
             put(.received(node))
+            if state.rulesVersion >= .calendar, let description = links[id]?.withheld {
+                describe(node, description, on: id)
+            }
             put(.send(id, .beat))
         case .describe(let description): describe(node, description, on: id)
         case .attach(let wanted): attach(wanted, of: node, on: id)
@@ -190,9 +193,12 @@ extension Dispatch {
         // Without them it would lose the tasks that need some, which may still run.
         if let problem = description.problem, description.resources == nil, var kept = known {
             kept.problem = problem
-            kept.tls = description.tls
+            (kept.tls, kept.problems) = (description.tls, description.problems)
             description = kept
         }
+        let hasLists = state.rulesVersion >= .calendar
+        links[id]?.withheld = hasLists || description.problems == nil ? nil : description
+        description.problems = hasLists ? description.problems.map { ProblemList($0.entries) } : nil
         // An earlier description may still be on its way into the log.
         if known == description, !queue.contains(.description(node)) { return }
         queue.add(.description(node), [.describeNode(node, description)], nil, on: id)

@@ -98,13 +98,16 @@ extension ClusterState {
     /// The builds of current and previous specs that no node has; each manager lists them.
     package var buildProblems: [String] {
         guard !builds.lost.isEmpty else { return [] }
-        return allServices.filter { !$0.isPendingDelete }.compactMap { service in
-            if let lost = lostBuild(of: service.spec.task) {
-                return "\(service.name) cannot start a task: \(lost)"
-            }
-            return service.previousSpec.flatMap { lostBuild(of: $0.task) }.map {
-                "\(service.name) cannot be rolled back: \($0)"
-            }
+        return allServices.compactMap(buildProblem)
+    }
+
+    func buildProblem(of service: Service) -> String? {
+        if builds.lost.isEmpty || service.isPendingDelete { return nil }
+        if let lost = lostBuild(of: service.spec.task) {
+            return "\(service.name) cannot start a task: \(lost)"
+        }
+        return service.previousSpec.flatMap { lostBuild(of: $0.task) }.map {
+            "\(service.name) cannot be rolled back: \($0)"
         }
     }
 }

@@ -106,7 +106,7 @@ package struct RulesVersion: Hashable, Comparable, Sendable {
     package static let imports = RulesVersion(3)
     /// Records of volumes instead of homes, and of local builds.
     package static let volumes = RulesVersion(4)
-    /// The swarm's time never jumps, and has a calendar. Nodes confirm a new root.
+    /// The swarm's time never jumps, and has a calendar; nodes confirm a new root, and list problems.
     package static let calendar = RulesVersion(5)
     /// The newest version that this build knows.
     package static let newest = RulesVersion(5)

@@ -107,6 +107,31 @@ extension MetricsText {
             Dictionary(grouping: manager.volumeProblems, by: \.service).sorted { $0.key < $1.key }
                 .map { Sample([("service", $0.key)], $0.value.count) }
         )
+        writeHealth(manager)
         write(manager.port)
+    }
+
+    private mutating func writeHealth(_ manager: SwarmReading.Manager) {
+        let nodes = manager.nodeProblems.sorted { $0.key < $1.key }
+        writer.family(
+            "waggle_cluster_node_problems",
+            .gauge,
+            "Problems that each node has listed.",
+            nodes.compactMap { name, count in count.map { Sample([("node", name)], $0) } }
+        )
+        writer.family(
+            "waggle_cluster_node_unknown",
+            .gauge,
+            "1 while a node's problems are unknown.",
+            nodes.map { Sample([("node", $0.key)], $0.value == nil ? 1 : 0) }
+        )
+        writer.family(
+            "waggle_cluster_service_problems",
+            .gauge,
+            "Problems of a service's nodes, ports, volumes and build.",
+            manager.serviceProblems.sorted { $0.key < $1.key }.map {
+                Sample([("service", $0.key)], $0.value)
+            }
+        )
     }
 }

@@ -16,6 +16,9 @@ struct SwarmReading: Sendable {
         let tasks: [TaskState?: Int]
         var networks: [NetworkRoom] = []
         var volumeProblems: [VolumeProblem] = []
+        /// Their numbers by name; nil for a node whose problems are unknown.
+        var nodeProblems: [String: Int?] = [:]
+        var serviceProblems: [String: Int] = [:]
     }
 
     var manager: Manager?

@@ -17,6 +17,8 @@ final class NodeParts: Sendable {
     var images: ImageStore { node.containers.images }
     var volumes: NodeVolumes { node.containers.volumes }
     let networks: any NodeNetworks
+    /// The node's list, for its managers.
+    let problems = Watched<ProblemList?>(nil)
     private let machine: DockerNode.Machine
     private let jobs: AsyncStream<NetworkUpkeep.Job>.Continuation
     private let work: Task<Void, Never>
@@ -90,6 +92,7 @@ final class NodeParts: Sendable {
         known.engine = EngineClient.baseDescription
         known.level = .current
         var facts = NodeFacts(machine: known)
+        facts.problems = problems.value
         facts.whole = agent == nil ? machine.description : agent?.status.description
         if var whole = facts.whole {
             whole.level = .current

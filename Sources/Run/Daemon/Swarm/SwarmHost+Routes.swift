@@ -1,3 +1,4 @@
+import Overlay
 import Tasks
 import Base
 import Configuration
@@ -39,9 +40,14 @@ extension SwarmHost: ServingHost {
         }
             + [networks.missingFeature].compactMap { $0.map { NodeProblem(.kernel, $0.text) } }
             + rules.map { NodeProblem(.firewall, $0) }
-            + networks.plane.takenPorts.prefix(20).map { NodeProblem(.mesh, "\($0)") }
+            + networks.plane.takenPorts.prefix(20).map(Self.portProblem)
             + networks.paths.problems.map { NodeProblem(.vxlan, $0) }
             + networks.tasks.gates.problems.map { NodeProblem(.node, $0) }
+    }
+
+    private static func portProblem(_ problem: OverlayProblem) -> NodeProblem {
+        let number: UInt16 = if case .port(let port) = problem.subject { port.number } else { 0 }
+        return NodeProblem(.mesh, "\(problem)", port: number)
     }
 
     var gatewaySubnet: CIDR? { around.overlay.value.gatewaySubnet }

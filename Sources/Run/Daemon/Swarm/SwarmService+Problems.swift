@@ -1,3 +1,4 @@
+import Waiting
 import NodeStore
 import Agent
 import DockerWire
@@ -16,6 +17,36 @@ extension SwarmService {
 
     /// The same, for a caller that has the result of `node()`.
     func problems(of node: DockerNode, isThorough: Bool = false) async -> [NodeProblem] {
+        var all = await ownProblems(of: node, isThorough: isThorough)
+        if let state = manager?.state {
+            all += state.unmovedNodes.prefix(20).map { NodeProblem(.swarm, $0) }
+            all += state.buildProblems.prefix(100).map { NodeProblem(.images, $0) }
+            all += state.volumeProblems.prefix(100).map { NodeProblem(.volumes, $0.text) }
+            all += NetworkRoom.all(in: state).compactMap(\.warning).prefix(20).map {
+                NodeProblem(.addresses, $0)
+            }
+        }
+        return all
+    }
+
+    /// Passes the node's list to its managers, until the task is cancelled.
+    ///
+    /// The node's thread ends a turn at least once a second. The pause also limits the writes to the log.
+    func reportProblems() async {
+        var next = ContinuousClock.now
+        for await status in driver.published.values() {
+            guard let parts = status.parts, next <= .now || parts.problems.value == nil else {
+                continue
+            }
+            let all = await ownProblems(of: membership(), isThorough: false)
+            // It arrives only once there is a leader again.
+            parts.problems.publish(ProblemList(all.filter { $0 != .noQuorum }.map(\.entry)))
+            next = .now + .seconds(3)
+        }
+    }
+
+    /// Without those that follow from the swarm's state.
+    private func ownProblems(of node: DockerNode, isThorough: Bool) async -> [NodeProblem] {
         let status = driver.status
         var all = await status.lostAddresses + host.nameProblems()
         // Gossip goes on looking for a node that was removed from the swarm.
@@ -29,13 +60,8 @@ extension SwarmService {
         if status.parts != nil { all += await host.networkProblems(isThorough: isThorough) }
         all += membershipProblems(node, status) + status.lasting
         if settings.folder.isHeld { all.append(NodeProblem(.swarm, SwarmFolder.holdReason)) }
-        if let state = status.manager?.state {
-            all += state.unmovedNodes.prefix(20).map { NodeProblem(.swarm, $0) }
-            all += state.buildProblems.prefix(100).map { NodeProblem(.images, $0) }
-            all += state.volumeProblems.prefix(100).map { NodeProblem(.volumes, $0.text) }
-            all += NetworkRoom.all(in: state).compactMap(\.warning).prefix(20).map {
-                NodeProblem(.addresses, $0)
-            }
+        if let text = node.containers.assignment.gateProblem {
+            all.append(NodeProblem(.node, text))
         }
         var seen: Set<String> = []
         return all.filter { seen.insert($0.text).inserted }

@@ -24,6 +24,7 @@ extension SwarmService<SwarmHost> {
         reading.relay = networks?.tasks.relay.flows ?? (0, 0)
         if let manager {
             let (members, state) = (manager.members, manager.state)
+            let health = SwarmHealth(state, hasLeader: members.contains(where: \.isLeader))
             reading.manager = SwarmReading.Manager(
                 port: manager.port.counters,
                 status: manager.raft.status,
@@ -34,7 +35,11 @@ extension SwarmService<SwarmHost> {
                     $0[$1.isLost(in: state) ? nil : $1.observed, default: 0] += 1
                 },
                 networks: NetworkRoom.all(in: state),
-                volumeProblems: state.volumeProblems
+                volumeProblems: state.volumeProblems,
+                nodeProblems: Dictionary(
+                    state.allNodes.map { ($0.hostname, health.byNode[$0.id]?.count) }
+                ) { $0 ?? $1 == nil ? nil : ($0 ?? 0) + ($1 ?? 0) },
+                serviceProblems: health.byService.mapValues(\.count)
             )
         }
         return reading

@@ -29,6 +29,7 @@ final class SwarmService<Machine: ServingHost>: LocalNode {
     let settings: NodeDriver.Settings
     let host: Machine
     let driver: NodeDriver
+    private let reports = Mutex<Task<Void, Never>?>(nil)
     /// The swarm's root as nodes report theirs; OpenSSL needs longer to read it than a request.
     private let authority = Mutex<(cluster: Shared<Cluster>, root: NodeDescription.TLS?)?>(nil)
 
@@ -64,6 +65,7 @@ final class SwarmService<Machine: ServingHost>: LocalNode {
 
     /// Continues the swarm that this node is in; `createsSwarm`: or creates one.
     func begin(createsSwarm: Bool) async {
+        reports.withLock { $0 = Task { await reportProblems() } }
         do throws(NodeFault) {
             try await driver.run(.start)
             if createsSwarm, case .inactive = driver.status.phase {
@@ -79,6 +81,7 @@ final class SwarmService<Machine: ServingHost>: LocalNode {
 
     /// Ends this node's part; its containers keep running.
     func end() async {
+        reports.withLock { $0.take() }?.cancel()
         // It is only refused after an earlier one.
         try? await driver.run(.stop)
     }
@@ -98,12 +101,18 @@ final class SwarmService<Machine: ServingHost>: LocalNode {
 
     /// For `DockerAPI`.
     func node() async -> DockerNode {
-        var node = DockerNode()
         let engine = await environment.engine.look()
-        node.machine = settings.machine
+        var node = membership()
         node.machine.engineVersion = engine.version
         node.machine.engineProblem = engine.problem
         node.machine.engineHeaders = engine.features
+        return node
+    }
+
+    /// The same without a question to the engine.
+    func membership() -> DockerNode {
+        var node = DockerNode()
+        node.machine = settings.machine
         node.containers = containers
         node.zoneFile = MachineFacts.zoneFile
         let status = driver.status

@@ -54,22 +54,33 @@ package struct SwarmDoctor: Sendable {
         for check in await silent where !absent.contains(check.node) {
             check.addFailure(to: &diagnosis)
         }
+        let health = SwarmHealth(manager.state, hasLeader: true)
+        let listed = Dictionary(
+            nodes.map { ($0.shownName, health.byNode[$0.id] ?? []) },
+            uniquingKeysWith: +
+        )
         return Self.json(
             canCall ? nodes.map(\.shownName) : [node.machine.name],
             diagnosis,
-            state.findings(on: node.machine.name)
+            state.findings(on: node.machine.name),
+            listed: listed
         )
     }
 
     private static func json(
         _ names: [String],
         _ diagnosis: Diagnosis,
-        _ more: [Finding] = []
+        _ more: [Finding] = [],
+        listed: [String: [SwarmHealth.Problem]] = [:]
     ) -> JSONValue {
         let findings = (diagnosis.findings + more).map { finding -> JSONValue in
             [
                 "node": .string(finding.node), "check": .string(finding.check.rawValue),
                 "problem": .string(finding.problem), "fix": .string(finding.fix),
+                "services": .strings(
+                    listed[finding.node]?.first { $0.text.hasPrefix(finding.problem) }?.services
+                        ?? []
+                ),
             ]
         }
         let skipped = diagnosis.skipped.map { check -> JSONValue in

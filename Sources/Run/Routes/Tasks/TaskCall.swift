@@ -1,3 +1,4 @@
+import Tasks
 import Transfers
 import Agent
 import ClusterPort

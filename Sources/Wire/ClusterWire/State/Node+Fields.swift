@@ -72,6 +72,25 @@ extension NodeDescription: WireMessage {
         coder.message(4, &engine)
         coder.message(5, &tls)
         coder.flag(6, &isFIPS)
+        coder.message(1000, &problems)
+    }
+}
+
+extension ProblemList: WireMessage {
+    package static var empty: Self { Self() }
+
+    package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
+        coder.messages(1, &entries)
+    }
+}
+
+extension ProblemList.Entry: WireMessage {
+    package static var empty: Self { Self("") }
+
+    package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
+        coder.text(1, &text)
+        coder.number(2, &port)
+        coder.id(3, &task)
     }
 }
 

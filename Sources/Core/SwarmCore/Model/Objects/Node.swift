@@ -98,6 +98,8 @@ package struct NodeDescription: Hashable, Sendable {
     package var engine: Engine?
     package var tls: TLS?
     package var isFIPS = false
+    /// Nil if the node or the rules are too old, or it has not looked yet.
+    package var problems: ProblemList?
 
     package init() {}
 

@@ -1,0 +1,44 @@
+import DockerWire
+import JSONWire
+import Node
+import SwarmCore
+import Testing
+import Waiting
+
+@testable import Daemon
+@testable import Routes
+
+@Suite("One truth about health", .timeLimit(.minutes(3)))
+struct HealthTests {
+    @Test("a worker's problem shows at it and its services until it ends; unknown stays unknown")
+    func problems() async throws {
+        try await TestNode.pair { manager, worker in
+            func shown(
+                _ kind: String,
+                _ key: String = "faults",
+                hasLeader: Bool = true
+            ) throws -> JSONValue {
+                var node = try manager.swarm.membership()
+                if !hasLeader { node.managers = [] }
+                let all =
+                    SwarmOverview(manager.state, node).json(events: [])[kind]?.arrayValue ?? []
+                return .array(all.compactMap { $0[key] })
+            }
+            try await manager.run("far")
+            try await manager.run("near", on: "one")
+            worker.host.listed.publish([NodeProblem(.vxlan, "a path is broken; mend it")])
+            try await eventually { try shown("nodes") == [[], ["a path is broken; mend it"]] }
+            #expect(try shown("services") == [["two: a path is broken; mend it"], []])
+            let report = await SwarmDoctor(swarm: try manager.swarm, host: manager.host).report()
+            #expect(report["findings"]?.arrayValue?.map { $0["services"] } == [["far"]])
+            #expect(try shown("nodes", "state", hasLeader: false) == ["unknown", "unknown"])
+            #expect(try shown("services", hasLeader: false) == [.null, .null])
+            worker.host.listed.publish([])
+            try await eventually {
+                try shown("nodes") == [[], []] && shown("services") == [[], []]
+            }
+            try await worker.json("POST", "/swarm/leave")
+            try await eventually { try shown("nodes") == [[], .null] }
+        }
+    }
+}
