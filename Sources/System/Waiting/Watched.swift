@@ -11,6 +11,10 @@ package final class Watched<Value: Sendable>: Sendable {
     }
 
     private let content: Mutex<Content>
+    /// The readers that have ended, under a lock of their own.
+    ///
+    /// A cancellation holds its task's lock, for which a writer may wait with the content's lock.
+    private let ended = Mutex<[Int]>([])
 
     package init(_ value: Value) { content = Mutex(Content(value: value)) }
 
@@ -23,15 +27,20 @@ package final class Watched<Value: Sendable>: Sendable {
             bufferingPolicy: .bufferingNewest(1)
         )
         let number = content.withLock { content in
+            forgetEnded(&content)
             content.nextReader += 1
             content.readers[content.nextReader] = continuation
             continuation.yield(content.value)
             return content.nextReader
         }
         continuation.onTermination = { [weak self] _ in
-            self?.content.withLock { _ = $0.readers.removeValue(forKey: number) }
+            self?.ended.withLock { $0.append(number) }
         }
         return stream
+    }
+
+    private func forgetEnded(_ content: inout Content) {
+        for number in ended.withLock({ exchange(&$0, with: []) }) { content.readers[number] = nil }
     }
 
     package func publish(_ value: Value) { change { $0 = value } }
@@ -41,6 +50,7 @@ package final class Watched<Value: Sendable>: Sendable {
         // Yield under the lock, so that readers get the changes in their order.
         content.withLock { content in
             body(&content.value)
+            forgetEnded(&content)
             for reader in content.readers.values { reader.yield(content.value) }
         }
     }
