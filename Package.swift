@@ -462,7 +462,7 @@ let package = Package(
             dependencies: [
                 "Base", "HTTPAPI", "JSONWire", "Journal", "JournalWire", "LinuxSystem", "Names",
                 "waggle", nioCore, nioPosix,
-                "HTTPClient", "KeyValue", "Raft", "RaftNode", "Sodium", "SwarmKitWire",
+                "HTTPClient", "KeyValue", "Raft", "RaftNode", "Sodium", "SwarmKitWire", "Node",
             ],
             path: "Tests/WaggleTests",
             swiftSettings: house

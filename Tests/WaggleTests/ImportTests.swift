@@ -1,3 +1,4 @@
+import Node
 import JSONWire
 import Testing
 import waggle
@@ -73,9 +74,13 @@ struct ImportTests {
 @Suite("Where the tasks of Docker's swarm were")
 struct ImportHistoryTests {
     /// Each task as `ID SLOT NODE STATE SECONDS`; those that are `ready` have a container too.
-    private func history(_ tasks: [String], mode: String = "Replicated") -> [String] {
+    private func history(
+        _ tasks: [String],
+        mode: String = "Replicated",
+        replicas: Int = 9
+    ) -> [String] {
         let spec: JSONValue = [
-            "Name": "db", "Mode": .object([JSONMember(mode, [:])]),
+            "Name": "db", "Mode": .object([JSONMember(mode, ["Replicas": .integer(replicas)])]),
             "TaskTemplate": ["ContainerSpec": ["Mounts": [["Source": "data", "Type": "volume"]]]],
         ]
         let shown = tasks.map { line -> JSONValue in
@@ -113,5 +118,19 @@ struct ImportHistoryTests {
         #expect(
             history(["a 0 n1 running 01", "b 0 n2 failed 01"], mode: "Global") == ["n2 failed"]
         )
+    }
+
+    @Test("after a scale-down, a dead slot does not take the place of a live one")
+    func scaledDown() {
+        #expect(history(["a 1 n1 shutdown 01", "b 3 n3 running 01"], replicas: 1) == ["n3"])
+    }
+
+    @Test("the stored record of a move opens")
+    func record() throws {
+        let folder =
+            "/" + #filePath.split(separator: "/").dropLast(3).joined(separator: "/")
+            + "/fixtures/state/18"
+        let progress = try #require(try MoveRecord(in: folder)).progress
+        #expect(progress.phase == .switching && progress.facts["data db"] == "node2")
     }
 }

@@ -35,7 +35,7 @@ struct SwarmCreation {
             try await api.client.send($0)
         } report: {
             switch $0 {
-            case .progress(let line): Console.write(line)
+            case .progress(let line): SetupCommand.say(line)
             case .note(let line): Console.complain(line)
             }
         }
