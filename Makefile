@@ -54,7 +54,7 @@ SEEDS ?= 2000
 # intermediate code refuses. What comes of it runs.
 WITHOUT_VERIFIER := -Xswiftc -Xfrontend -Xswiftc -disable-llvm-verify
 
-.PHONY: help run demo deb test test-all check-release test-peers test-release test-machine test-stacks test-upgrade test-churn steady bench soak cluster-soak managers-soak scale ring simulate mutations fuzz asan tsan format lint build dependencies install clean
+.PHONY: help run demo deb dist test test-all check-release test-peers test-release test-machine test-stacks test-upgrade test-churn steady bench soak cluster-soak managers-soak scale ring simulate mutations fuzz asan tsan format lint build dependencies install clean
 
 ##@ Build and run
 
@@ -64,6 +64,9 @@ build: dependencies ## build the release executable
 deb: build ## build a Debian package, .build-deb/waggle_VERSION_ARCHITECTURE.deb
 	@.ci/install deb
 	@.ci/deb/build .build .build-deb
+
+dist: deb ## build the package, an archive for other distributions, and their checksums, in .build-dist
+	@.ci/dist/build .build-deb/waggle_*.deb .build-dist
 
 run: dependencies ## start a daemon, show names resolving, and keep running
 	@waggle=$$(.ci/executable quick) && WAGGLE_BIN=$$waggle exec fixtures/demo/run
@@ -103,10 +106,10 @@ test-release: ## tests of the optimised executable and its package: counts, floo
 	@.ci/install release
 	@.ci/tests release
 
-test-machine: deb ## install the package on Debian 13 guests and run SCENARIOS there; as root
+test-machine: dist ## install the package and the archive on Debian 13 guests and run SCENARIOS there; as root
 	@.ci/install machine
 	@.ci/tools machine
-	@Tests/Scripts/machine/run .build-deb/waggle_*.deb $(SCENARIOS)
+	@Tests/Scripts/machine/run .build-dist/waggle_*.deb $(SCENARIOS)
 
 test-stacks: build ## run Traefik, nginx, etcd, dnsmasq, Prometheus, PostgreSQL, Compose, docker-py's tests and a browser on two nodes; as root
 	@.ci/install peers stacks
@@ -176,6 +179,6 @@ format: ## rewrite the sources in the house format
 
 lint: ## check the format and the scripts without changing anything
 	swift format lint --strict --configuration $(CONFIGURATION) -r Sources Tests
-	shellcheck --external-sources --source-path=SCRIPTDIR .ci/build .ci/executable .ci/lint-python .ci/portable .ci/run .ci/tools fixtures/differential/observe \
+	shellcheck --external-sources --source-path=SCRIPTDIR .ci/build .ci/dist/* .ci/executable .ci/lint-python .ci/portable .ci/run .ci/tools fixtures/differential/observe \
 		$$(find Tests/Scripts -type f \( -name '*.sh' -o ! -name '*.*' \))
 	.ci/lint-python
