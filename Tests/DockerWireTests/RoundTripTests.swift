@@ -90,9 +90,12 @@ struct RoundTripTests {
                 try #require(created.status == 201, "seed \(seed): \(created)")
                 try swarm.run(seconds: 1)
                 body = try #require(try swarm.send("GET", "/networks/shop").json)
+                // The swarm chooses these numbers, as it does the id.
+                var same = body
+                same["Options"]?["com.docker.network.driver.overlay.vxlanid_list"] = nil
                 shown.append(
                     .object(
-                        (body.objectValue ?? []).filter { !["Id", "Created"].contains($0.key) }
+                        (same.objectValue ?? []).filter { !["Id", "Created"].contains($0.key) }
                     )
                 )
                 _ = try swarm.send("DELETE", "/networks/shop")

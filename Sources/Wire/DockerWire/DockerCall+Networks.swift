@@ -158,7 +158,7 @@ extension DockerCall {
         case .inactive: throw DockerFault(403, DockerNode.noManager.message)
         case .pending, .locked: try node.checkManager()
         }
-        let spec = try NetworkSpec(fields)
+        var spec = try NetworkSpec(fields)
         let name = spec.annotations.name
         if Self.localNetworks.contains(name) {
             throw DockerFault(403, "operation is not permitted on predefined \(name) network")
@@ -170,6 +170,8 @@ extension DockerCall {
         try review.checkOptions(spec)
         guard let id = NetworkID(seed.id) else { preconditionFailure("\(seed.id) is no id") }
         let warning = (SpecWarnings.network(fields) + spec.ignoredOptions).joined(separator: "\n")
+        // `inspect` shows it, but the swarm chooses the numbers.
+        spec.driver?.options[Network.numbersOption] = nil
         let created: JSONValue = ["Id": .string("\(id)"), "Warning": .string(warning)]
         return .propose([.createNetwork(id, spec)]) {
             Self.reply($0, or: .json(created, status: 201))

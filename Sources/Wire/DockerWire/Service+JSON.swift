@@ -38,7 +38,7 @@ extension ServiceSpec {
 }
 
 extension UpdateConfig? {
-    fileprivate var withDefaults: UpdateConfig {
+    var withDefaults: UpdateConfig {
         var standard = UpdateConfig()
         standard.parallelism = 1
         var config = self ?? standard

@@ -14,6 +14,8 @@ extension ServiceSpec {
         task = try TaskSpec(fields.fields("TaskTemplate"))
         mode = try Mode(fields.fields("Mode"))
         if let update = try fields.fields("UpdateConfig") { self.update = try UpdateConfig(update) }
+        // A job may have none, but `inspect` shows the default.
+        if mode?.isJob == true, update == UpdateConfig?.none.withDefaults { update = nil }
         if let rollback = try fields.fields("RollbackConfig") {
             self.rollback = try UpdateConfig(rollback)
         }

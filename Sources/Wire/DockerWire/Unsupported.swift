@@ -38,9 +38,6 @@ enum Unsupported {
         },
         Item("--ipam-driver (ipam: driver)") { ![nil, "default"].contains($0.ipam?.driver?.name) },
         Item("--ipam-opt (ipam: options)") { !($0.ipam?.driver?.options.isEmpty ?? true) },
-        Item("--opt \(Network.numbersOption) (driver_opts)") {
-            $0.driver?.options[Network.numbersOption] != nil
-        },
     ]
 
     static let cluster: [Item<ClusterSpec>] = [

@@ -34,7 +34,7 @@ OPTIONS = [
     "--pid container:linked",
     "--entrypoint /bin/busybox",
 ]
-INSIDE = "hostname; busybox env | busybox sort; ulimit -s; cat /etc/resolv.conf /proc/sys/net/core/somaxconn"
+INSIDE = "hostname; busybox env | busybox sort; ulimit -s; busybox grep '^[^#]' /etc/resolv.conf /proc/sys/net/core/somaxconn"
 
 
 def output(*words):
