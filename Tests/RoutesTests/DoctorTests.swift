@@ -78,9 +78,12 @@ struct DoctorTests {
                 "/services/create",
                 ["Name": "crowd", "TaskTemplate": task, "Mode": ["Replicated": ["Replicas": 6]]]
             )
-            try await eventually {
-                try await report(on: manager).map { $0.text("check") } == ["addresses"]
+            var findings: [JSONValue] = []
+            let isNamed = try await Patience.wait {
+                findings = try await report(on: manager)
+                return findings.map { $0.text("check") } == ["addresses"]
             }
+            #expect(isNamed, "\(findings)")
         }
     }
 }

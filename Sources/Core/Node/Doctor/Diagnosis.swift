@@ -24,7 +24,8 @@ package struct Diagnosis: Sendable {
         self.own = own
         for place in nodes.indices { checkMachine(place) }
         // The probes below have newer results for the broken paths on the lists.
-        findings.removeAll { $0.check == .vxlan }
+        let unprobed = nodes.filter { $0.obstacle != nil }.map(\.name)
+        findings.removeAll { $0.check == .vxlan && !unprobed.contains($0.node) }
         let listed = findings
         var shutOut: [Pair] = []
         for place in nodes.indices where nodes[place].examination == nil {
