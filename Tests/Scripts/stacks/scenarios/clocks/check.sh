@@ -1,6 +1,8 @@
 # shellcheck shell=bash
 # Real daemons with wrong clocks: a start in the future, a shifted schedule, and a step forward after a long outage.
-declare images work
+declare work
+
+clang -shared -fPIC -o "$work/shift.so" shift.c
 
 # Sets the clock of daemons, in seconds from the machine's: set_clock SECONDS NODE...
 set_clock() {
@@ -9,8 +11,7 @@ set_clock() {
 }
 restart() {
     kill_daemon "$1"
-    LD_PRELOAD=$images/libfaketimeMT.so.1 FAKETIME_TIMESTAMP_FILE=$work/$1/clock FAKETIME_CACHE_DURATION=1 \
-        FAKETIME_DONT_FAKE_MONOTONIC=1 NO_FAKE_STAT=1 start_daemon "$1"
+    LD_PRELOAD=$work/shift.so CLOCK_FILE=$work/$1/clock start_daemon "$1"
 }
 # A new task answers on the worker within a minute, and its log comes over a new connection.
 works() {
@@ -34,7 +35,9 @@ for days in 200 -3000; do
     eventually "a manager $days days ahead issues itself a certificate" not prints "^$before\$" eval 'renewals 1 || true'
     set_clock 0 1
     works "after$days"
-    check "its date is right" is_recent "after$days" 0
+    # That service was created in the second before the manager noticed the step.
+    works "next$days"
+    check "its date is right" is_recent "next$days" 0
 done
 
 set_clock 7200 1
