@@ -38,7 +38,7 @@ struct WaitingTests {
     private func pauses(in sources: [String: String]) -> [String: Int] {
         var counts: [String: Int] = [:]
         for (path, text) in sources
-        where path.hasSuffix(".swift")
+        where path.hasPrefix("Sources/")
             && !Self.others.contains(where: { path.hasPrefix("Sources/" + $0) })
         {
             let count = Self.calls.map { text.components(separatedBy: $0).count - 1 }.reduce(0, +)

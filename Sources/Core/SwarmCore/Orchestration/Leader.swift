@@ -67,9 +67,8 @@ package struct Leader: ~Copyable, Engine {
     private var lastTurn: Moment
     /// Whether the state has changed since the last proposal.
     private var hasNews = false
-    /// Consecutive proposals that changed nothing.
-    private var refusals = 0
-    private var restsUntil = Moment.zero
+    /// Consecutive proposals that changed nothing, and the end of the pause after them.
+    private var refusals = (count: 0, until: Moment.zero)
     private var postponedUntil: Moment?
     private var proposal: Output?
 
@@ -158,7 +157,7 @@ package struct Leader: ~Copyable, Engine {
     package var nextWake: (moment: Moment, reason: WakeReason)? {
         if let postponedUntil { return (postponedUntil, .postponed) }
         if isWaiting { return nil }
-        if restsUntil > lastTurn { return (restsUntil, .due) }
+        if refusals.until > lastTurn { return (refusals.until, .due) }
         if orchestrator.hasMore { return (lastTurn, .due) }
         let due = [
             orchestrator.nextDue, allocationDue, scheduler.nextDue, keyRotation.due(in: state),
@@ -182,24 +181,26 @@ package struct Leader: ~Copyable, Engine {
         orchestrator.note(changes, in: state)
         scheduler.note(changes)
         hasNews = true
-        restsUntil = .zero
+        refusals.until = .zero
     }
 
     /// A proposal that was rejected as a whole will be rejected again until the state changes, so
     /// the pauses between attempts grow.
     private mutating func rest(at now: Moment) {
         if hasNews {
-            refusals = 0
+            refusals.count = 0
         } else {
-            restsUntil = now.advanced(milliseconds: min(1000 << UInt64(refusals), Self.restMax))
-            refusals = min(refusals + 1, 10)
+            refusals.until = now.advanced(
+                milliseconds: min(1000 << UInt64(refusals.count), Self.restMax)
+            )
+            refusals.count = min(refusals.count + 1, 10)
         }
     }
 
     private mutating func turn(at now: Moment) {
         if isWaiting { return }
         lastTurn = max(lastTurn, now)
-        if restsUntil > now { return }
+        if refusals.until > now { return }
         let time = clock.tick(at: now)
         if let rules = state.nextRules {
             // Alone, since the other commands depend on the rules.
