@@ -18,7 +18,7 @@ PEBBLE_VA_NOSLEEP=1 PEBBLE_WFE_NONCEREJECT=0 "$images/pebble" -config "$work/peb
 engines+=($!)
 eventually "it runs" get --cacert "$pem" -o "$work/root.pem" https://192.0.2.254:15000/roots/0
 for image in proxy=traefik:v3 db=postgres:17 app=shop-app; do
-    check "${image#*=} is built" docker build -q -f Dockerfile --target "${image%=*}" -t "${image#*=}" "$work/context"
+    check "${image#*=} is built" docker build -q -f images.Dockerfile --target "${image%=*}" -t "${image#*=}" "$work/context"
 done
 
 ship() { DOMAIN=shop.test ACME_SERVER=https://192.0.2.254:14000/dir docker stack deploy --detach=true -c "$root/docs/guides/shop.yml" shop; }

@@ -21,7 +21,7 @@ password=$(printf 'ann:correct horse' | base64)
 echo "{\"auths\": {\"192.0.2.254:5000\": {\"auth\": \"$password\"}}}" > "$work/config.json"
 
 # Docker's swarm. Its virtual IPs and its mesh need IPVS, which a namespace may not have, so requests use neither.
-check "Docker's swarm is created" docker swarm init --advertise-addr 192.0.2.1 $lock --task-history-limit 3 \
+check "Docker's swarm is created" docker swarm init --advertise-addr 192.0.2.1 ${lock:+"$lock"} --task-history-limit 3 \
     --default-addr-pool 10.44.0.0/16
 [ -z "$lock" ] || docker swarm unlock-key -q > "$work/unlock"
 for n in 2 3; do
