@@ -76,8 +76,10 @@ package struct ScheduledJob {
     /// the one run that follows moves it to the future.
     package var nextStart: Timestamp? {
         let ends = places.compactMap { $0.tasks.last?.value.status.appliedAt }
-        let since = (ends + [service.jobStatus?.lastExecution ?? .zero]).max() ?? .zero
-        return schedule.next(after: calendar.date(at: since), in: zone)
+        // After a clock was set back, the later time may have the earlier date.
+        let since =
+            (ends + [service.jobStatus?.lastExecution ?? .zero]).map(calendar.date).max() ?? .zero
+        return schedule.next(after: since, in: zone)
     }
 
     /// The next start that is not in the past.

@@ -266,6 +266,7 @@ extension ClusterState {
     /// The latest time at which the state was written.
     var newestTime: Timestamp {
         var newest = max(cluster?.value.meta.updatedAt ?? .zero, requests.newestTime)
+        newest = max(newest, calendar.steps.last?.since ?? .zero)
         for (_, node) in nodes { newest = max(newest, node.value.meta.updatedAt) }
         for (_, service) in services { newest = max(newest, service.value.meta.updatedAt) }
         for (_, task) in tasks { newest = max(newest, task.value.meta.updatedAt) }
