@@ -5,8 +5,10 @@ import Testing
 struct WaitingTests {
     /// A wait for an event may have a deadline; a fixed pause is a poll.
     private static let calls = ["sleep(", "Task.yield(", ".wait(milliseconds:", "scheduleRepeated"]
-    /// All other folders count, also new ones.
-    private static let others = ["Benchmarks/", "Testing/", "Run/waggle/", "Run/Simulation/"]
+    /// The pure rooms, and what is not in the daemon; all other folders count, also new ones.
+    private static let others = [
+        "Core/", "Wire/", "Benchmarks/", "Testing/", "Run/waggle/", "Run/Simulation/",
+    ]
     /// How many pauses a file may have, and why.
     private static let exceptions: [String: (count: Int, why: String)] = [
         "SwarmEvents": (1, "the end that the client has asked for"),

@@ -37,7 +37,7 @@ struct ClusterTests {
     @Test("all invariants hold in random clusters")
     func wild() {
         var (checked, mixes) = (Set<ClusterChecks.Invariant>(), Set<Bool>())
-        for seed: UInt64 in Seeds.of(1...100, atLeast: 12) {
+        for seed: UInt64 in Seeds.of([22] + (1...100).filter { $0 != 22 }, atLeast: 13) {
             var plan = plan(seed, events: .random)
             plan.isWild = true
             let world = ClusterWorld(plan)

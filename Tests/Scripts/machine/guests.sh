@@ -37,7 +37,7 @@ boot() {
     # The kernel must not use cmpxchg16b: it has crashed right after that instruction under QEMU 7.2.
     for n; do
         [ -e "$work/node$n.qcow2" ] || qemu-img create -q -f qcow2 -F raw -b "$image/disk.raw" "$work/node$n.qcow2"
-        client "$root/.build-tools/bin/qemu-system-x86_64" -accel "${ACCEL:-tcg}" -cpu Westmere -smp 1 -m 2048 -nodefaults -display none \
+        client "$root/.build-tools/bin/qemu-system-x86_64" -accel tcg -cpu Westmere -smp 1 -m 2048 -nodefaults -display none \
             -daemonize -pidfile "$work/node$n.pid" -serial "file:$work/node$n.log" \
             -kernel "$image/vmlinuz" -initrd "$image/initrd.img" \
             -append "root=/dev/vda rw console=ttyS0 quiet $tuning clearcpuid=cx16 net.ifnames=0 systemd.hostname=node$n$masks" \

@@ -87,6 +87,8 @@ kill_daemon 3
 start_daemon 3
 eventually "until they are open" is '192.0.2.1 192.0.2.2 192.0.2.3' outside 1 web +short
 
+# On busy cores the restart below outlasts three default heartbeats, and node3 would lose its task.
+eventually "managers wait longer for a node" docker swarm update --dispatcher-heartbeat 20s
 lists() { is "$1" eval "outside 1 ${2:-web} +short | cut -d . -f 4"; }
 kill "${daemons[3]}"
 wait "${daemons[3]}"
