@@ -23,8 +23,9 @@ extension ClusterState {
             if let known, known.stage != .planned { lose(known, stamp) }
             return
         }
-        if let mark = found.mark, mark != known?.mark,
-            let former = formerRecord(of: found, on: node)
+        if let mark = found.mark, let former = formerRecord(of: found, on: node),
+            // Restores can leave a machine with a record under each of two ids.
+            mark != known?.mark || mark == former.mark && nodes[former.node] == nil
         {
             // The former node may not count as down yet. After a restore, another machine may have its id.
             let isReplaced =

@@ -94,6 +94,9 @@ package struct VolumeClaim: Hashable, Sendable, Codable {
 
     private func replaces(_ old: VolumeMark?) -> Bool {
         switch stage {
+        // After a restore, the source of a move may have the id of its target.
+        case .exists
+        where mark.kind == .unfinished && old?.kind == .current && old?.data == mark.data: false
         case .planned, .exists: old.map { $0.generation < mark.generation } ?? true
         case .installed:
             old == VolumeMark(.unfinished, data: mark.data, generation: mark.generation)
