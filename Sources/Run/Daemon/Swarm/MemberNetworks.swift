@@ -303,7 +303,8 @@ final class MemberNetworks: NodeNetworks {
         try await join(assignment.routingMesh)
         let mesh = hasRebooted ? nil : assignment.routingMesh?.network
         let kept = (networks + [mesh].compactMap { $0 }).map { "\($0.id)" }
-        try await around.loop.perform { [node] state in
+        // The readers outlive the node, and must not keep its connection to the engine.
+        try await around.loop.perform { [post = node.post] state in
             var known: (records: Peers, peers: [OverlayID: [OverlayPeer]]) = ([:], [:])
             state.followBackends(kept: kept) { all in
                 var peers: [OverlayID: [OverlayPeer]] = [:]
@@ -313,9 +314,9 @@ final class MemberNetworks: NodeNetworks {
                     peers[id] = isKnown ? known.peers[id] : records.compactMap { OverlayPeer($0) }
                 }
                 known = (all, peers)
-                node.post(.network(.peers(peers)))
+                post(.network(.peers(peers)))
             } backends: {
-                node.post(.network(.backends($0)))
+                post(.network(.backends($0)))
             }
         }
         let problems = await plane.replace(networks: networks, containers: containers)

@@ -43,8 +43,8 @@ final class TaskInterfaces: TaskNetworks {
         let settings = DataPlaneSettings(scope: OverlayID("waggle-\("\(node.id)".prefix(8))"))
         plane = DataPlane(settings) { [relay] in
             relay.update($0, isRepair: $1)
-        } observer: {
-            node.post(.network(.problems($0, lagging: $1)))
+        } observer: { [post = node.post] in
+            post(.network(.problems($0, lagging: $1)))
         }
         names = TaskNames(node, around)
     }
