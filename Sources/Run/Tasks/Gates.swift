@@ -15,7 +15,7 @@ import Waiting
 /// when the node leaves its swarm: `docker cp` needs every file that a container has mounted.
 package final class Gates: Sendable {
     /// How runc begins the reason why a command cannot be started.
-    static let commandFailure = "unable to start container process: "
+    private static let commandFailure = "unable to start container process: "
 
     /// In the engine's data root, so that standalone containers outlast the state directory.
     private static let lastingFolder = "waggle-gate"

@@ -33,7 +33,7 @@ package final class StandaloneContainers: Sendable {
     private struct Content {
         var entries: [TaskID: Entry] = [:]
         /// Why starts have failed whose users still wait; such a container may be gone by then.
-        var failures: [TaskID: String] = [:]
+        var failures: [TaskID: StandaloneProblem] = [:]
         /// Nil until the engine's containers are known.
         var engine: EngineClient?
     }
@@ -144,7 +144,7 @@ package final class StandaloneContainers: Sendable {
     ) async throws {
         let revision = post(id, rewires: rewires, edit)
         try await save()
-        let outcome = await wait { content -> String?? in
+        let outcome = await wait { content -> StandaloneProblem?? in
             guard let entry = content.entries[id] else { return .some(nil) }
             guard case .settled(let settled, let problem)? = entry.report, settled >= revision
             else { return .none }
@@ -273,7 +273,9 @@ package final class StandaloneContainers: Sendable {
         if case .settled(_, let problem?) = report, let record = self[id] {
             logger.warning(
                 "cannot connect a container to the swarm's networks",
-                metadata: ["container": "\(record.container.prefix(12))", "why": "\(problem)"]
+                metadata: [
+                    "container": "\(record.container.prefix(12))", "why": "\(problem.message)",
+                ]
             )
             content.change { if $0.entries[id]?.holds ?? 0 > 0 { $0.failures[id] = problem } }
         }
@@ -335,15 +337,17 @@ package final class StandaloneContainers: Sendable {
 
 extension DockerFault {
     /// Why a container has no place on networks, in Docker's words.
-    fileprivate init(attaching networks: String, _ why: String) {
-        if why.hasPrefix(Gates.commandFailure) {
+    fileprivate init(attaching networks: String, _ problem: StandaloneProblem) {
+        let why = problem.message
+        switch problem.cause {
+        case .program:
             self.init(400, why)
-        } else if why.hasSuffix("not found") {
+        case .network(.missing):
             self.init(404, why)
-        } else if why.hasSuffix("not manually attachable") {
+        case .network(.notAttachable):
             let code = "rpc error: code = PermissionDenied desc = "
             self.init(403, "Could not attach to network \(networks): \(code)\(why)")
-        } else {
+        case .other:
             self.init(500, "Could not attach to network \(networks): \(why)")
         }
     }

@@ -149,11 +149,14 @@ struct StandaloneTests {
     )
     func stopped(isByManagers: Bool) throws {
         var bench = Bench(hasPause: false)
-        bench.commandFailure = "no such command"
+        bench.commandFailure = "network tool not found"
         bench.set(.running(pid: 8, .unchecked))
         try bench.grant(refusal: isByManagers ? "network shop not found" : nil)
         bench.wait(seconds: 1)
-        let problem = isByManagers ? "network shop not found" : "no such command"
+        let problem =
+            isByManagers
+            ? StandaloneProblem(.network(.missing), "network shop not found")
+            : StandaloneProblem(.program, "network tool not found")
         #expect(bench.containers["user"]?.pid == nil && bench.requests == [])
         #expect(bench.report == .settled(revision: 0, problem: problem))
     }
@@ -204,8 +207,12 @@ struct StandaloneTests {
     func refused() throws {
         var bench = Bench()
         bench.hold(true)
-        try bench.grant(refusal: "not attachable")
-        #expect(bench.report == .settled(revision: 1, problem: "not attachable"))
+        let problem = StandaloneProblem(
+            .network(.notAttachable),
+            "network shop not manually attachable"
+        )
+        try bench.grant(refusal: problem.message)
+        #expect(bench.report == .settled(revision: 1, problem: problem))
         #expect(bench.steps == ["start", "stop"] && bench.requests == [])
     }
 
@@ -231,7 +238,7 @@ struct StandaloneTests {
         bench.handle(.listed(2, []))
         bench.wait(seconds: 600)
         #expect(bench.containers["user"]?.pid == nil)
-        #expect(bench.report == .settled(revision: 2, problem: "no space left"))
+        #expect(bench.report == .settled(revision: 2, problem: .init(.other, "no space left")))
         let retries = bench.work.retries.map(\.text)
         #expect(retries == ["container user: starting the task's resolver failed: no space left"])
         bench.isDiskFull = false

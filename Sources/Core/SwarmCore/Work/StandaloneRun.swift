@@ -27,7 +27,7 @@ package struct StandaloneTask: Hashable, Sendable {
 /// What has become of a standalone container.
 package enum StandaloneReport: Hashable, Sendable {
     /// Its networks are as this revision says, or cannot be for this reason.
-    case settled(revision: UInt64, problem: String?)
+    case settled(revision: UInt64, problem: StandaloneProblem?)
     /// Its interfaces and names are gone.
     case removed
 }
@@ -60,7 +60,7 @@ struct StandaloneRun {
     private var ties = TaskRun.Ties(wired: .maybe, served: .maybe, announced: .maybe)
     private var wiring: Wiring?
     /// Why the current revision cannot be carried out.
-    private var problem: String?
+    private var problem: StandaloneProblem?
     /// Whether only its user can remove the cause of the problem.
     private var isRefused = false
     private var isWaiting = false
@@ -122,8 +122,12 @@ struct StandaloneRun {
             return .look(container: task.container, pause: task.pause)
         }
         let refusal = answers.first { $0?.observed == .rejected } ?? nil
-        if let refusal, !isRefused { (problem, isRefused) = (refusal.status.error, true) }
-        if let pauseProblem { (problem, isRefused) = (pauseProblem, true) }
+        if let refusal, !isRefused {
+            (problem, isRefused) = (StandaloneProblem(refusal: refusal.status.error), true)
+        }
+        if let pauseProblem {
+            (problem, isRefused) = (StandaloneProblem(.other, pauseProblem), true)
+        }
         let isRunning = container.sight?.isRunning == true
         // A user who waits gets the error. A restart policy has no such user, so it is repeated.
         let isStarting = task.isHeld ? problem == nil : container.sight?.isDue == true && !isRefused
@@ -224,8 +228,11 @@ struct StandaloneRun {
             milliseconds: rules.pause(afterFailures: attempts.failures)
         )
         if case .release = step, failure.kind == .unknown { process.isReleased = .maybe }
-        if case .release = step, failure.kind == .final { isRefused = true }
+        var cause = StandaloneProblem.Cause.other
+        if case .release = step, failure.kind == .final { (isRefused, cause) = (true, .program) }
         let isLast = failure.kind == .final || attempts.failures >= rules.attemptsMax
-        if step.isForward, isLast, problem == nil { problem = failure.message }
+        if step.isForward, isLast, problem == nil {
+            problem = StandaloneProblem(cause, failure.message)
+        }
     }
 }

@@ -58,12 +58,16 @@ extension ClusterState {
         guard let target = config.network, let network = networks[target]?.value,
             !network.isPendingDelete
         else {
-            throw Rejection(.notFound, "network \(config.target) not found", field: "config.target")
+            throw Rejection(
+                .notFound,
+                NetworkRefusal.missing.message(network: config.target),
+                field: "config.target"
+            )
         }
         guard network.spec.isAttachable else {
             throw Rejection(
                 .permissionDenied,
-                "network \(network.name) not manually attachable",
+                NetworkRefusal.notAttachable.message(network: network.name),
                 field: "config.target"
             )
         }

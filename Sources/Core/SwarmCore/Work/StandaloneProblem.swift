@@ -1,0 +1,41 @@
+/// Why a standalone container cannot run on the swarm's networks.
+package struct StandaloneProblem: Hashable, Sendable {
+    /// What its user is told apart by the status of the answer.
+    package enum Cause: Hashable, Sendable {
+        /// The managers have refused one of its networks.
+        case network(NetworkRefusal)
+        /// Its program cannot be started.
+        case program
+        case other
+    }
+
+    package let cause: Cause
+    package let message: String
+
+    package init(_ cause: Cause, _ message: String) {
+        self.cause = cause
+        self.message = message
+    }
+
+    /// The problem that managers state in the status of a rejected attachment.
+    init(refusal message: String) {
+        self.init(NetworkRefusal(message: message).map(Cause.network) ?? .other, message)
+    }
+}
+
+/// Why managers refuse a network to a standalone container.
+///
+/// Managers of every version send it as Docker's sentence, so these words are part of the protocol.
+package enum NetworkRefusal: String, CaseIterable, Sendable {
+    case missing = "not found"
+    case notAttachable = "not manually attachable"
+
+    func message(network: String) -> String { "network \(network) \(rawValue)" }
+
+    init?(message: String) {
+        guard message.hasPrefix("network "),
+            let refusal = Self.allCases.first(where: { message.hasSuffix($0.rawValue) })
+        else { return nil }
+        self = refusal
+    }
+}
