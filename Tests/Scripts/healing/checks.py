@@ -9,6 +9,7 @@ import socket
 import time
 from typing import Any
 
+import zone
 from machines import Failure, Lab, Machine, run, socket_in
 from traffic import Talker, ask, spaces, virtual_ips
 from workload import User
@@ -41,6 +42,7 @@ def everything(lab: Lab, user: User) -> None:
     for sender in user.senders if "vault_echo" in kinds else []:
         sender.check()
     standalone(lab)
+    zone.check(lab, services)
     user.releases.check(manager)
     user.ledger.check(manager)
     for machine in lab.machines:

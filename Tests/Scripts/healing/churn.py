@@ -6,6 +6,7 @@ usage: churn.py EXECUTABLE MINUTES [SEED]
 In each round 5 to 7 faults begin within 35 s. A fault that lasts has to be on its node's list of problems. Two minutes
 after the last one, everything in checks.py has to hold. At the end all machines leave, and nothing may be left.
 Long TCP connections on 80 networks and UDP senders go on all the time, and a pinned volume is written and moved.
+Local builds are deployed and pruned, a job runs each minute, and the managers serve a zone.
 Meanwhile the doctor runs again and again, and may name no cause that was not planted.
 The seed chooses the faults and the commands; their timing is the machine's. Root only.
 With HOLD=1 the machines stay after a failure.
@@ -13,6 +14,7 @@ With HOLD=1 the machines stay after a failure.
 
 import concurrent.futures
 import itertools
+import os
 import random
 import sys
 import time
@@ -21,6 +23,7 @@ sys.dont_write_bytecode = True
 
 import checks
 import diagnoses
+import zone
 from faults import Fault
 from machines import TASK, Lab, laboratory, until
 from workload import User
@@ -103,6 +106,7 @@ def main(waggle: str, minutes: float, seed: int) -> None:
     """Runs rounds for so many minutes."""
     print(f"seed {seed}", flush=True)
     dice = random.Random(seed)
+    os.environ["WAGGLE_DNS_EXTERNAL_ZONE"] = zone.NAME
     with laboratory(waggle, 4) as lab:
         for machine in lab.machines:
             machine.get("/info")

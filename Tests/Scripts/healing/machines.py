@@ -290,7 +290,7 @@ class Lab:
 def laboratory(waggle: str, count: int, engines: str = "alone") -> Iterator[Lab]:
     """Machines whose daemons run; after a failure, their logs stay. `engines` is for fixtures/docker/engine."""
     os.environ["PATH"] = f"{ROOT}/.build-tools/bin:{os.environ['PATH']}"
-    missing = [name for name in ("dockerd", "docker", "busybox", "nft", "wg") if not shutil.which(name)]
+    missing = [name for name in ("dockerd", "docker", "busybox", "dig", "nft", "wg") if not shutil.which(name)]
     if os.geteuid() != 0 or missing or not os.access(waggle, os.X_OK):
         sys.exit(f"waggle: this needs root, the executable {waggle}, and the packages of `.ci/install peers`")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
