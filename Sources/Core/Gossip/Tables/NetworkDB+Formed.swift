@@ -27,7 +27,6 @@ extension NetworkDB {
             )
             _ = receive(event, at: now)
         }
-        knowsAttachments = true
         for event in entries where tableClock.witness(event.time) {
             let path = event.owner == own ? Path.own : .sync
             store(TableEntry(event, until: nil, path: path, at: now), in: event.network, at: now)

@@ -402,9 +402,6 @@ extension NetworkDB {
             _ = receive(event, at: now)
             correct(attachment, at: now)
         }
-        if knowsAttachments { return }
-        knowsAttachments = true
-        askWhereAlone(at: now)
     }
 
     /// Corrects an outdated attachment of this node that another node reports.

@@ -189,7 +189,7 @@ extension NetworkDB {
         networks[id]?.isAlone = wasAlone
         networks[id]?.joining = nil
         networks[id]?.isSynced = true
-        networks[id]?.hadMembers = !active.isEmpty && (knowsAttachments || !wasAlone)
+        networks[id]?.hadMembers = !active.isEmpty
         put(.synced(id, progress(of: id)))
         if identity != nil, rules.extensions.contains(.previousRun) {
             handovers.append((id, now.advanced(milliseconds: 2 * rules.recent)))

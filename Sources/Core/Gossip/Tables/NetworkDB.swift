@@ -38,8 +38,6 @@ package struct NetworkDB: ~Copyable, Engine {
     /// The latest run of each node that announces its identity.
     var byIdentity: [[UInt8]: NodeName] = [:]
     var attachmentCount = 0
-    /// Whether another node has sent its state; until then a member may be on any network.
-    var knowsAttachments = false
     /// Ended attachments, in the order in which they are forgotten.
     var detached: [(until: Moment, node: NodeName, network: NetworkID)] = []
     /// Sum of the hashes of active nodes and their attachments.
