@@ -1,6 +1,6 @@
 /// Why a standalone container cannot run on the swarm's networks.
 package struct StandaloneProblem: Hashable, Sendable {
-    /// What its user is told apart by the status of the answer.
+    /// Decides the HTTP status of the answer to a start.
     package enum Cause: Hashable, Sendable {
         /// The managers have refused one of its networks.
         case network(NetworkRefusal)
