@@ -47,7 +47,7 @@ set_clock 0 1
 restart 1
 due=$(date -u -d '+70 seconds' '+%-M %-H')
 eventually "a job is due soon" docker service create -d --no-resolve-image --name soon --mode replicated-job \
-    -l "waggle.schedule=$due * * *" box:1 true
+    -l "waggle.schedule=$due * * *" box:1 sleep 0
 eventually "it runs by the right clock" prints 'soon.*complete' waggle_on 1 jobs
 
 before=$(created soon)
