@@ -88,6 +88,7 @@ struct TableLeaveTests {
         cluster.attach(2, front)
         #expect(cluster.nodes[2].isSynced(front))
         for one in 0..<2 { cluster.introduce(1 - one, to: one) }
+        cluster.pushPullStates(1, 0, isJoin: true)
         for node in 0..<2 { cluster.attach(node, front) }
         cluster.run(milliseconds: 1500)
         for number in 0..<200 { cluster.set(0, front, "ep\(number)", "one") }

@@ -15,6 +15,7 @@ struct VirtualTables {
         var seen: [NetworkID: [EntryKey: [UInt8]]] = [:]
         var changes: [NetworkDB.Change] = []
         var refusals: [NetworkDB.Refusal] = []
+        var progress: [NetworkID: TableProgress] = [:]
         var ack: [UInt8] = []
         var pushPulls: [NodeName] = []
         var agreements = 0
@@ -173,7 +174,8 @@ struct VirtualTables {
                 node.seen[change.network, default: [:]][change.entry] = change.value
             case .agreed: node.agreements += 1
             case .pushPull(let name): node.pushPulls.append(name)
-            case .synced, .listing: break
+            case .synced(let network, let progress): node.progress[network] = progress
+            case .listing: break
             case .refused(_, let refusal): node.refusals.append(refusal)
             case .leaveMembership: node.hasLeft = true
             case .superseded(let name): node.superseded.append(name)

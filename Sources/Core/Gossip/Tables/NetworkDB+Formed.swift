@@ -27,6 +27,7 @@ extension NetworkDB {
             )
             _ = receive(event, at: now)
         }
+        firstState = .merged
         for event in entries where tableClock.witness(event.time) {
             let path = event.owner == own ? Path.own : .sync
             store(TableEntry(event, until: nil, path: path, at: now), in: event.network, at: now)

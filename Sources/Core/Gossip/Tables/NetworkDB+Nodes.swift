@@ -402,6 +402,9 @@ extension NetworkDB {
             _ = receive(event, at: now)
             correct(attachment, at: now)
         }
+        let isAwaited = firstState == .awaited
+        firstState = .merged
+        if isAwaited { askWhereAlone(at: now) }
     }
 
     /// Corrects an outdated attachment of this node that another node reports.

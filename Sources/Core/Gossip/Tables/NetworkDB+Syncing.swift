@@ -127,6 +127,14 @@ extension NetworkDB {
         questions.due = questions.due ?? now.advanced(milliseconds: Questions.pause)
     }
 
+    /// Until another node has sent its state, a member may be on any network.
+    enum FirstState: Sendable {
+        case missing
+        /// A table has to be asked for again when it comes.
+        case awaited
+        case merged
+    }
+
     /// Requests for tables that share streams, since a node may attach to hundreds of networks.
     struct Questions: Sendable {
         /// So many go at once, each on its own stream.
@@ -189,7 +197,9 @@ extension NetworkDB {
         networks[id]?.isAlone = wasAlone
         networks[id]?.joining = nil
         networks[id]?.isSynced = true
-        networks[id]?.hadMembers = !active.isEmpty
+        let isUnknown = wasAlone && !active.isEmpty && firstState != .merged
+        if isUnknown { firstState = .awaited }
+        networks[id]?.hadMembers = !active.isEmpty && !isUnknown
         put(.synced(id, progress(of: id)))
         if identity != nil, rules.extensions.contains(.previousRun) {
             handovers.append((id, now.advanced(milliseconds: 2 * rules.recent)))

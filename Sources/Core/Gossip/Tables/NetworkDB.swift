@@ -38,6 +38,7 @@ package struct NetworkDB: ~Copyable, Engine {
     /// The latest run of each node that announces its identity.
     var byIdentity: [[UInt8]: NodeName] = [:]
     var attachmentCount = 0
+    var firstState = FirstState.missing
     /// Ended attachments, in the order in which they are forgotten.
     var detached: [(until: Moment, node: NodeName, network: NetworkID)] = []
     /// Sum of the hashes of active nodes and their attachments.

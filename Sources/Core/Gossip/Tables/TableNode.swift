@@ -90,7 +90,7 @@ struct AttachedNetwork: Sendable {
     var joining: Joining?
     /// Whether no other node was attached when this node came, so that none was asked.
     var isAlone = false
-    /// Whether the cluster had other members when the table was last asked for.
+    /// Whether other members and their networks were known when the table was last asked for.
     var hadMembers = false
     /// Other active nodes on it.
     var participants: [NodeName] = []
