@@ -21,6 +21,8 @@ private final class CutOverWorld {
         var (runsOld, runsNew, isChecked, isHeld) = (true, false, false, false)
         var (startsAt, cutUntil): (UInt64, UInt64) = (0, 0)
         var isDone = false
+        /// When the coordinator last had its report.
+        var heardAt: UInt64 = 0
     }
 
     private(set) var violation: String?
@@ -104,7 +106,12 @@ private final class CutOverWorld {
             if defect != .unrecordedDecision || machine !== first || !progress.phase.isDecided {
                 machine.record = progress
             }
-        case .run(let step, _): machine.step = (step, tick + 1 + generator.next() % 3)
+        case .run(let step, _):
+            let isStopping = machines.contains { $0.step?.kind == .stop && $0.heardAt + 2 >= tick }
+            if step == .restore, machine === first, isStopping {
+                fail("tasks start again while a machine stops its own")
+            }
+            machine.step = (step, tick + 1 + generator.next() % (step == .stop ? 12 : 3))
         case .ask(let report):
             let isReached = machine.cutUntil <= tick && first.cutUntil <= tick
             guard isReached, first.engine != nil else {
@@ -113,6 +120,7 @@ private final class CutOverWorld {
                     ?? ()
             }
             first.engine?.handle(.reported(report), at: now)
+            machine.heardAt = tick
             machine.engine?.handle(.answered(happens(5) ? nil : first.answer), at: now)
         case .say(let words):
             if words.contains("decision") { seen.insert("waits for the decision") }

@@ -112,7 +112,7 @@ package struct CutOver: Engine, Sendable {
         case .stopping where progress.failure == nil: run(.stop)
         case .switching: run(.change)
         case .switched: run(.finish)
-        case .returning: run(.restore)
+        case .returning where stillStopping(at: now).isEmpty: run(.restore)
         default: break
         }
     }
@@ -124,6 +124,10 @@ package struct CutOver: Engine, Sendable {
     ) {
         // The move was given up while the step ran.
         if progress.phase == .returning, step != .restore { return }
+        // Without the facts of `freeze`, `restore` knows that no task has stopped.
+        if step == .freeze, case let absent = absent(at: now), absent != "" {
+            return giveUp("\(absent) no longer answers", at: now)
+        }
         switch result {
         case .success(let facts): progress.facts.merge(facts) { $1 }
         case .failure(let fault)
@@ -133,8 +137,6 @@ package struct CutOver: Engine, Sendable {
         }
         switch step {
         case .check: checked = progress.attempt
-        case .freeze where !absent(at: now).isEmpty:
-            giveUp("\(absent(at: now)) no longer answers", at: now)
         case .freeze: enter(.stopping, at: now)
         case .stop: enter(.stopped, at: now)
         case .conclude: enter(.switching, at: now)
@@ -191,6 +193,17 @@ package struct CutOver: Engine, Sendable {
         names { $0.map { now.milliseconds(since: $0.at) > Milliseconds.present } ?? true }
     }
 
+    /// Those that answer, and might stop a task that `restore` starts.
+    private func stillStopping(at now: Moment) -> String {
+        names { report in
+            guard let report, since < report.at else {
+                return now.milliseconds(since: since) <= Milliseconds.present
+            }
+            return [.stopping, .returning].contains(report.progress.phase)
+                && now.milliseconds(since: report.at) <= Milliseconds.present
+        }
+    }
+
     private mutating func lead(at now: Moment) {
         let waited = now.milliseconds(since: since)
         if !progress.phase.isDecided, progress.failure == nil,
@@ -234,7 +247,11 @@ package struct CutOver: Engine, Sendable {
                 )
             }
             exitAtEnd()
-        case .switching, .switched, .returning: break
+        case .returning:
+            if waited > 2_000, case let busy = stillStopping(at: now), busy != "" {
+                say("Waiting for the tasks on \(busy) to stop.")
+            }
+        case .switching, .switched: break
         }
     }
 
