@@ -80,6 +80,13 @@ extension SavedSwarm {
                 )
             )
         }
+        if dataNodes(of: service).count > 1 {
+            all.append(
+                .note(
+                    "service \(name): it has data on several nodes; if the move is given up, Docker may swap its tasks among them"
+                )
+            )
+        }
         return all
     }
 
@@ -159,7 +166,7 @@ extension SavedSwarm {
             let grace = service["TaskTemplate"]?["ContainerSpec"]?["StopGracePeriod"]?.intValue
             facts["grace \(name)"] = "\(grace.map { $0 / 1_000_000_000 } ?? 10)"
             facts["runs \(name)"] = history?[name]?["Running"].map { "\($0)" }
-            if nodes.count == 1 { facts["data \(name)"] = nodes[0] }
+            if !nodes.isEmpty { facts["data \(name)"] = nodes.joined(separator: " ") }
         }
         return facts
     }

@@ -110,18 +110,7 @@ extension SavedSwarm {
             )
         }
         if allowed.isEmpty { return spec }
-        spec.constrain(
-            allowed.count == 1
-                ? ["node.hostname==\(allowed[0])"]
-                : hostnames.filter { !allowed.contains($0) }.sorted().map { "node.hostname!=\($0)" }
-        )
-        if allowed.count > 1, allowed == dataNodes(of: service),
-            spec["Mode"]?["Replicated"]?["Replicas"]?.intValue == allowed.count
-        {
-            var placement = spec["TaskTemplate"]?["Placement"] ?? [:]
-            placement["MaxReplicas"] = 1
-            spec["TaskTemplate"]?["Placement"] = placement
-        }
+        spec.constrain(to: allowed, among: hostnames, isForData: allowed == dataNodes(of: service))
         return spec
     }
 

@@ -5,7 +5,7 @@ import JSONWire
 ///
 /// The pause is in that swarm's own log, so it outlasts reboots, and is parked with it.
 struct DockerFreeze {
-    /// On the nodes that were active.
+    /// On the nodes that were active, and for a moment on services.
     static let label = "waggle.paused"
 
     /// A manager of Docker's swarm.
@@ -34,29 +34,33 @@ struct DockerFreeze {
         }
     }
 
-    /// Lets the tasks start again; a service with data gets a constraint for the node in `facts`.
+    /// Lets the tasks start again; a service with data gets constraints for the nodes in `facts`.
     func thaw(_ facts: CutOverDriver.Facts) async throws {
         var nodes: [JSONValue] = []
         try await awaitNothingMissing(seconds: 300) {
             nodes = try await api.docker("GET", ["nodes"]).list
             return nil
         }
-        guard nodes.contains(where: { $0["Spec"]?["Labels"]?[Self.label] != nil }) else { return }
-        var changed: Set<JSONValue?> = []
+        if nodes.contains(where: { $0["Spec"]?["Labels"]?[Self.label] != nil }) {
+            try await resume(nodes, facts)
+        }
+        try await restoreUpdateSettings()
+    }
+
+    private func resume(_ nodes: [JSONValue], _ facts: CutOverDriver.Facts) async throws {
+        let hostnames = nodes.compactMap { $0["Description"]?["Hostname"]?.stringValue }
+        var (prepared, constrained): (Set<JSONValue?>, Set<JSONValue?>) = ([], [])
         try await awaitNothingMissing(seconds: 60) {
-            let tasks = Dictionary(grouping: try await wantedTasks()) { $0["ServiceID"] }
             for service in try await api.docker("GET", ["services"]).list
-            where !changed.contains(service["ID"]) {
-                try await prepare(
-                    service,
-                    tasks[service["ID"]] ?? [],
-                    facts,
-                    isAlone: nodes.count == 1
-                )
-                changed.insert(service["ID"])
+            where !prepared.contains(service["ID"]) {
+                if try await prepare(service, facts, among: hostnames) {
+                    constrained.insert(service["ID"])
+                }
+                prepared.insert(service["ID"])
             }
             return nil
         }
+        try await awaitNewTasks(of: constrained)
         try await changeNodes { spec in
             if spec["Labels"]?[Self.label] != nil {
                 spec["Availability"] = "active"
@@ -65,40 +69,102 @@ struct DockerFreeze {
         }
     }
 
+    /// Returns whether the service has to stay on its nodes.
+    ///
+    /// It does not ask which tasks have stopped: a manager learns that late, or never from a lost node.
+    /// Docker keeps a running task that meets the new constraints.
     private func prepare(
         _ service: JSONValue,
-        _ tasks: [JSONValue],
         _ facts: CutOverDriver.Facts,
-        isAlone: Bool
-    ) async throws {
-        guard var spec = service["Spec"], let name = SwarmSpecs.name(of: spec),
-            case let count = facts["runs \(name)"].flatMap({ Int($0) }) ?? 0,
-            // One that was down must not start without its data either.
-            tasks.count(where: { $0["Status"]?["State"] == "running" })
-                < max(count, min(tasks.count, 1))
-        else { return }
-        let constraint =
-            isAlone || spec["Mode"]?["Replicated"] == nil
-            ? nil : facts["data \(name)"].map { "node.hostname==\($0)" }
-        if let constraint, spec.constrain([constraint]) {
+        among hostnames: [String]
+    ) async throws -> Bool {
+        guard var spec = service["Spec"], let name = SwarmSpecs.name(of: spec) else { return false }
+        let homes = (facts["data \(name)"] ?? "").split(separator: " ").map { String($0) }
+        let isBound = hostnames.count > 1 && !homes.isEmpty && spec["Mode"]?["Replicated"] != nil
+        if isBound {
+            spec.constrain(to: homes, among: hostnames, isForData: true)
+            if spec != service["Spec"] { Self.hurryUpdate(of: &spec) }
+            let doubt =
+                homes.count > 1 ? "; check that no two of its tasks have changed places" : ""
             SetupCommand.say(
-                "service \(name): has the constraint \(constraint) now, to stay with its data"
+                "service \(name): constrained to its data on \(homes.joined(separator: ", "))\(doubt)"
             )
         }
         // Its restart policy would leave it down.
-        if count > 0, spec["TaskTemplate"]?["RestartPolicy"]?["Condition"] ?? "any" != "any" {
+        if facts["runs \(name)"] ?? "0" != "0",
+            spec["TaskTemplate"]?["RestartPolicy"]?["Condition"] ?? "any" != "any"
+        {
             let forced = spec["TaskTemplate"]?["ForceUpdate"]?.intValue ?? 0
             spec["TaskTemplate"]?["ForceUpdate"] = .integer(forced &+ 1)
         }
-        if spec == service["Spec"] { return }
-        try await api.update("services", service, to: spec)
-        // Docker replaces a waiting task a moment later, and only one at a time.
-        try? await awaitNothingMissing(seconds: 3) {
-            let isOld = try await wantedTasks().contains {
-                $0["ServiceID"] == service["ID"] && $0["NodeID"] == nil
-                    && $0["Spec"]?["Placement"] != spec["TaskTemplate"]?["Placement"]
+        if spec != service["Spec"] { try await api.update("services", service, to: spec) }
+        return isBound
+    }
+
+    /// An update that goes task by task, or starts first, gets nowhere while the nodes are paused.
+    ///
+    /// So such a service has other update settings for a moment, and its own in a label.
+    private static func hurryUpdate(of spec: inout JSONValue) {
+        var labels = spec["Labels"] ?? [:]
+        let isStepwise =
+            spec["Mode"]?["Replicated"]?["Replicas"] != 1
+            || spec["UpdateConfig"]?["Order"] == "start-first"
+        guard isStepwise, labels[label] == nil else { return }
+        labels[label] = .string("\(spec["UpdateConfig"] ?? .null)")
+        spec["Labels"] = labels
+        spec["UpdateConfig"] = [
+            "Parallelism": 0, "Order": "stop-first", "FailureAction": "continue",
+        ]
+    }
+
+    /// Returns once no task of these services waits for a node with its earlier constraints.
+    private func awaitNewTasks(of services: Set<JSONValue?>) async throws {
+        try await awaitNothingMissing(seconds: 120) {
+            let waiting = try await unplacedTasks()
+            let late = try await api.docker("GET", ["services"]).list.first { service in
+                services.contains(service["ID"])
+                    && waiting[service["ID"], default: []].contains {
+                        $0["Spec"]?["Placement"] != service["Spec"]?["TaskTemplate"]?["Placement"]
+                    }
             }
-            return isOld ? name : nil
+            return late?["Spec"].flatMap(SwarmSpecs.name).map {
+                "a task of \($0) could start without its data"
+            }
+        }
+    }
+
+    /// Takes back `hurryUpdate`; Docker never places a task that was waiting when its service changed.
+    private func restoreUpdateSettings() async throws {
+        let limit = ContinuousClock.now + .seconds(120)
+        try await awaitNothingMissing(seconds: 180) {
+            let waiting = try await unplacedTasks()
+            var missing: String?
+            for service in try await api.docker("GET", ["services"]).list {
+                var spec = service["Spec"] ?? [:]
+                let (name, own) = (SwarmSpecs.name(of: spec) ?? "", spec["Labels"]?[Self.label])
+                // A second update keeps a rollback from bringing the other settings back.
+                if own ?? service["PreviousSpec"]?["Labels"]?[Self.label] == nil { continue }
+                missing = "Docker has not placed all tasks of \(name)"
+                if let own = own?.stringValue {
+                    if waiting[service["ID"]] != nil {
+                        if .now < limit { continue }
+                        SetupCommand.say(
+                            "service \(name): once its nodes are back, run 'docker service update --force \(name)'"
+                        )
+                    }
+                    spec["UpdateConfig"] = try JSONValue(parsing: own)
+                    spec["Labels"]?[Self.label] = nil
+                }
+                try await api.update("services", service, to: spec)
+            }
+            return missing
+        }
+    }
+
+    /// By the ids of their services.
+    private func unplacedTasks() async throws -> [JSONValue?: [JSONValue]] {
+        Dictionary(grouping: try await wantedTasks().filter { $0["NodeID"] == nil }) {
+            $0["ServiceID"]
         }
     }
 
@@ -158,14 +224,22 @@ extension LocalAPI {
 }
 
 extension JSONValue {
-    /// Adds constraints to a service's spec, and returns whether any of them is new.
-    @discardableResult
-    mutating func constrain(_ constraints: [String]) -> Bool {
+    /// Keeps the tasks of a service's spec on some of the nodes; `isForData`: each of these needs one.
+    mutating func constrain(to allowed: [String], among hostnames: [String], isForData: Bool) {
+        let wanted =
+            allowed.count == 1
+            ? ["node.hostname==\(allowed[0])"]
+            : hostnames.filter { !allowed.contains($0) }.sorted().map { "node.hostname!=\($0)" }
         var placement = self["TaskTemplate"]?["Placement"] ?? [:]
-        let (old, wanted) = (placement["Constraints"].list, constraints.map(JSONValue.string))
-        if wanted.allSatisfy(old.contains) { return false }
-        placement["Constraints"] = .array(old + wanted.filter { !old.contains($0) })
-        self["TaskTemplate"]?["Placement"] = placement
-        return true
+        for constraint in wanted.map(JSONValue.string)
+        where !placement["Constraints"].list.contains(constraint) {
+            placement["Constraints"] = .array(placement["Constraints"].list + [constraint])
+        }
+        if isForData, allowed.count > 1,
+            self["Mode"]?["Replicated"]?["Replicas"]?.intValue == allowed.count
+        {
+            placement["MaxReplicas"] = 1
+        }
+        if placement != [:] { self["TaskTemplate"]?["Placement"] = placement }
     }
 }

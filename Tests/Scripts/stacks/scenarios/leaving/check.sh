@@ -23,9 +23,17 @@ form
 for name in key old new; do head -c 32 /dev/urandom > "$work/$name"; done
 docker secret create old "$work/old" > /dev/null
 docker network create -d overlay --attachable --subnet 10.9.0.0/24 shop > /dev/null
+# The data is not on the manager, which has stopped its own tasks long before the database.
+docker node update --availability pause node1 > /dev/null
+create pair --replicas 2 --mount source=pair,target=/data --update-order start-first "${idle[@]}"
 create db --network shop --mount source=rows,target=/data --secret old --stop-grace-period 2m --stop-signal USR1 \
     box sh -c 'trap "sleep 25; cat /pending >> /data/rows; exit" USR1; sleep 9999 & wait'
+eventually "the tasks with data run" runs 3 db pair
+docker node update --availability active node1 > /dev/null
+pair() { places pair | cut -d' ' -f2 | sort; docker service inspect -f '{{json .Spec.UpdateConfig}} {{.Spec.Labels}}' pair; }
+pair_before=$(pair)
 create web --env VERSION=1 --restart-condition none "${idle[@]}"
+eventually "its task runs" runs 1 web
 check "it is updated" docker service update -q --no-resolve-image --update-monitor 1s --env-add VERSION=2 web
 create job --mode replicated-job "${idle[@]}"
 check "a container has an address" inside 2 docker run -d --name fixed --network shop --ip 10.9.0.200 "${idle[@]}"
@@ -48,9 +56,13 @@ check "and stops nothing meanwhile" test "$(docker service ps -q db)" = "$task"
 start_joining 3
 check "an import is interrupted while the database stops" refuses 'all nodes stay' inside 1 timeout --foreground 15 "${import[@]}"
 for pid in "${joining[@]}"; do check "another node gives up too" not wait "$pid"; done
-eventually "Docker runs the tasks again" runs 2 db web
+eventually "Docker knows that the database has stopped" not prints "$task" docker service ps -qf desired-state=running db
+eventually "Docker runs the tasks again" runs 4 db web pair
 check "the database has its row" has_rows one
-check "its constraint is removed" docker service update -q --update-monitor 1s --no-resolve-image \
+check "replicas are at their data, with their settings" diff <(echo "$pair_before") <(pair)
+check "nothing of the pause is left" not prints waggle docker service inspect pair
+check "they are removed" docker service rm pair
+check "the database's constraint is removed" docker service update -q --update-monitor 1s --no-resolve-image \
     --constraint-rm "node.hostname==$(places db | cut -d' ' -f2)" db
 check "web gets a previous spec" docker service update -q --no-resolve-image --update-monitor 1s --env-add VERSION=3 web
 
