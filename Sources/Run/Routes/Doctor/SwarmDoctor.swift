@@ -63,7 +63,12 @@ package struct SwarmDoctor: Sendable {
             canCall ? nodes.map(\.shownName) : [node.machine.name],
             diagnosis,
             state.findings(on: node.machine.name),
-            listed: listed
+            services: { finding in
+                listed[finding.node]?.first { $0.text.hasPrefix(finding.problem) }?.services
+                    ?? health.byService.filter {
+                        $0.value.contains { $0.hasPrefix(finding.problem) }
+                    }.keys.sorted()
+            }
         )
     }
 
@@ -71,16 +76,13 @@ package struct SwarmDoctor: Sendable {
         _ names: [String],
         _ diagnosis: Diagnosis,
         _ more: [Finding] = [],
-        listed: [String: [SwarmHealth.Problem]] = [:]
+        services: (Finding) -> [String] = { _ in [] }
     ) -> JSONValue {
         let findings = (diagnosis.findings + more).map { finding -> JSONValue in
             [
                 "node": .string(finding.node), "check": .string(finding.check.rawValue),
                 "problem": .string(finding.problem), "fix": .string(finding.fix),
-                "services": .strings(
-                    listed[finding.node]?.first { $0.text.hasPrefix(finding.problem) }?.services
-                        ?? []
-                ),
+                "services": .strings(services(finding)),
             ]
         }
         let skipped = diagnosis.skipped.map { check -> JSONValue in

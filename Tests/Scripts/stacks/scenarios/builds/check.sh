@@ -92,6 +92,8 @@ remove_foreign() {
     prints 'foreign cannot start a task' told docker info
 }
 eventually "a build that is removed at all engines is a problem" remove_foreign
+check "the doctor names its service" prints '"services":\["foreign"\]' \
+    curl -s --unix-socket "$work/1/waggle.sock" http://localhost/waggle/v1/swarm/doctor
 check "the service is removed" docker service rm foreign
 
 for builder in 1 2 3; do
