@@ -81,8 +81,10 @@ struct DoctorTests {
             var findings: [JSONValue] = []
             let isNamed = try await Patience.wait {
                 findings = try await report(on: manager)
-                return findings.map { $0.text("check") } == ["addresses"]
+                return findings.contains { $0.text("problem").hasPrefix("tasks of crowd wait") }
             }
+            // The other one says that the network is filling up.
+            #expect(Set(findings.map { $0.text("check") }) == ["addresses"])
             #expect(isNamed, "\(findings)")
         }
     }
