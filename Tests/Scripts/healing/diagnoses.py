@@ -17,6 +17,8 @@ CAUSES = {
     "addresses": {"lost_address"},
     "upstreams": {"partition", "lost_address"},
     "firewall": KERNEL,
+    # For a moment, a new build is only on the node where it was deployed.
+    "images": ABSENT | {"kill_engine"},
     "node": ABSENT | KERNEL | {"kill_engine"},
 } | dict.fromkeys(("quorum", "swarm", "gossip", "managerPort", "vxlan", "wireguard"), ABSENT)
 # These have to be planted on the node that the finding names.
