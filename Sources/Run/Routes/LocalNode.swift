@@ -11,8 +11,8 @@ package import SwarmCore
 package protocol LocalNode: AnyObject, Sendable {
     var environment: RouteEnvironment { get }
     var running: RunningParts { get }
-    /// `running` now, and whenever it may have changed.
-    func changes() -> any AsyncSequence<RunningParts, Never>
+    /// The manager now, and whenever it may have changed.
+    func managerChanges() -> any AsyncSequence<ManagerParts, Never>
     var containers: LocalContainers { get }
     /// The node's membership and machine.
     func node() async -> DockerNode
@@ -35,6 +35,9 @@ package protocol LocalManager: TransferManager {
     /// The state with everything that was committed before; nil without a leader.
     func current(isWriting: Bool) async -> ClusterState?
 }
+
+/// Only these of `RunningParts`, since a reader that keeps the others keeps their descriptors open.
+package typealias ManagerParts = (manager: (any LocalManager)?, member: Member?)
 
 /// The parts of a node that run at one moment; all are nil outside of a swarm.
 package struct RunningParts: Sendable {

@@ -57,8 +57,11 @@ final class SwarmService<Machine: ServingHost>: LocalNode {
         return parts
     }
 
-    func changes() -> any AsyncSequence<RunningParts, Never> {
-        driver.published.values().map { _ in self.running }
+    func managerChanges() -> any AsyncSequence<ManagerParts, Never> {
+        driver.published.values().map { _ -> ManagerParts in
+            let parts = self.running
+            return (parts.manager, parts.member)
+        }
     }
 
     // MARK: Start and end of the daemon

@@ -47,10 +47,10 @@ package final class ZoneService: Sendable {
     }
 
     private func followManager(of node: any LocalNode) async {
-        func isSame(_ old: RunningParts, _ new: RunningParts) -> Bool {
+        func isSame(_ old: ManagerParts, _ new: ManagerParts) -> Bool {
             old.manager === new.manager && old.member?.host == new.member?.host
         }
-        await withNewest(of: node.changes(), isSame: isSame) { [self] parts in
+        await withNewest(of: node.managerChanges(), isSame: isSame) { [self] parts in
             guard let manager = parts.manager, let address = parts.member?.host else { return }
             for await standing in manager.standings() {
                 post(
