@@ -431,9 +431,12 @@ struct RaftMemberTests {
         #expect(group[1].raft.log.committed == LogIndex(5))
     }
 
-    @Test("B-54: a member with a damaged log does not vote until a leader has restored it")
-    func repairs() {
-        let group = RaftGroup(3)
+    @Test(
+        "B-54: a member with a damaged log does not vote until a leader has restored it",
+        arguments: [1, 1 << 20]
+    )
+    func repairs(appendBytes: Int) {
+        let group = RaftGroup(3) { $0.appendBytesMax = appendBytes }
         group.elect(1)
         for text in ["a", "b", "c"] {
             group.propose(1, text)
