@@ -25,7 +25,7 @@ import checks
 import diagnoses
 import zone
 from faults import Fault
-from machines import TASK, Lab, laboratory, until
+from machines import TASK, Failure, Lab, laboratory, until
 from workload import User
 
 ROUND_SECONDS = 35
@@ -64,10 +64,16 @@ def one_round(lab: Lab, user: User, dice: random.Random) -> list[Fault]:
 
 def heal(lab: Lab, user: User) -> float:
     """Waits until the swarm is right, and returns the seconds."""
+    began = time.monotonic()
 
     def is_right() -> None:
-        user.tidy()
-        checks.everything(lab, user)
+        try:
+            user.tidy()
+            checks.everything(lab, user)
+        except Failure as failure:
+            if time.monotonic() - began > HEALING_SECONDS / 4:
+                print(f"  {time.strftime('%T')} still wrong: {failure}", flush=True)
+            raise
 
     return until(HEALING_SECONDS, is_right, pause=2)
 
