@@ -81,7 +81,12 @@ struct SwarmGossipTests {
             let (one, two, three) = (members[0], members[1], members[2])
             let board = Watched<Backends>([:])
             try await one.loop.perform {
-                $0.followBackends(kept: [], peers: one.peers.publish, backends: board.publish)
+                $0.followBackends(
+                    kept: [],
+                    heard: { _ in },
+                    peers: one.peers.publish,
+                    backends: board.publish
+                )
             }
             try await one.enter(swarmKeys(), followed: ["shop"])
             try await two.enter(swarmKeys(), seeds: [one])

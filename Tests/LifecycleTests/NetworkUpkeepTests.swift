@@ -94,7 +94,7 @@ struct NetworkUpkeepTests {
     }
 
     @Test("a silent node is spared until it is down, or for two minutes if nobody can say")
-    func silence() throws {
+    func silence() {
         var silent = SilentNodes()
         func isSpared(
             _ presence: NodePeer.Presence,
@@ -111,12 +111,14 @@ struct NetworkUpkeepTests {
             _ = silent.note(hasLeader: hasLeader, at: now)
             return !silent.spared(in: assignment, at: now).isEmpty
         }
-        let peer = try #require(
-            OverlayPeer(address: IPv4Address(10, 0, 0, 3), node: IPv4Address(192, 0, 2, 2))
-        )
-        silent.note([.mesh: [peer]])
+        let node = IPAddress.v4(IPv4Address(192, 0, 2, 2))
+        silent.note(heard: [node])
         #expect(isSpared(.up, 0) && !isSpared(.up, 10))
-        silent.note([:])
+        // It is back, with a part of its entries, before the next job begins.
+        silent.note(heard: [])
+        silent.note(heard: [node])
+        #expect(isSpared(.up, 50) && !isSpared(.up, 60))
+        silent.note(heard: [])
         #expect(isSpared(.up, 100) && isSpared(.unknown, 219) && !isSpared(.unknown, 220))
         #expect(isSpared(.up, 1_000) && isSpared(.up, 1_000, hasLeader: false))
         #expect(isSpared(.up, 1_119, hasLeader: false) && !isSpared(.up, 1_120, hasLeader: false))

@@ -1,4 +1,4 @@
-import Base
+package import Base
 package import Names
 package import Overlay
 package import SwarmCore
@@ -29,6 +29,8 @@ package struct NetworkUpkeep: Sendable {
         case backends(Backends)
         /// The containers of other nodes, for the networks whose tables have arrived.
         case peers([OverlayID: [OverlayPeer]])
+        /// The nodes whose entries in those tables are kept up to date.
+        case heard(Set<IPAddress>)
         /// A container waits for the services of the networks with these ids; `admit` follows.
         case starting(TaskID, networks: [String])
         /// What does not work now, and the networks whose backends are not in effect.
@@ -227,7 +229,9 @@ package struct NetworkUpkeep: Sendable {
             if isReady { return note(found) }
         case .peers(let new):
             backends.peers = new
-            backends.silent.note(new)
+            lanes.steer.wake()
+        case .heard(let nodes):
+            backends.silent.note(heard: nodes)
             lanes.steer.wake()
         case .backends(let new):
             backends.new = new

@@ -1,5 +1,4 @@
 import Base
-import Overlay
 import SwarmCore
 
 /// Decides which nodes keep their connections although gossip's tables lack their containers.
@@ -12,17 +11,19 @@ struct SilentNodes: Sendable {
     /// How long the tables of a node that is back may take to arrive.
     private static let returnLimit: UInt64 = 10_000
 
-    /// The nodes that have any container in the tables.
-    private var heard: Set<IPv4Address> = []
-    private var nodes: [IPv4Address: (isHeard: Bool, since: Moment)] = [:]
+    /// The nodes whose entries in the tables are kept up to date.
+    private var heard: Set<IPAddress> = []
+    /// Since when each node has been heard, or silent.
+    private var nodes: [IPv4Address: Moment] = [:]
     /// Nil while this node has a session with the leader.
     private var leaderLostAt: Moment? = .zero
     /// When `spared` may have another result.
     private(set) var nextReview = Moment.distantFuture
 
-    mutating func note(_ containers: [OverlayID: [OverlayPeer]]) {
-        // Unordered: the result is a set.
-        heard = Set(containers.values.joined().lazy.map(\.node))
+    /// A node may fall silent and return between two calls of `spared`.
+    mutating func note(heard new: Set<IPAddress>) {
+        nodes = nodes.filter { heard.contains(.v4($0.key)) == new.contains(.v4($0.key)) }
+        heard = new
     }
 
     /// Returns whether that is news.
@@ -40,9 +41,9 @@ struct SilentNodes: Sendable {
         // Unordered: the results are a set and a minimum.
         for (_, peer) in assignment.peers where peer.presence != .down {
             guard let address = IPv4Address(peer.address) else { continue }
-            let isHeard = heard.contains(address)
-            let since = old[address].flatMap { $0.isHeard == isHeard ? $0.since : nil } ?? now
-            nodes[address] = (isHeard, since)
+            let isHeard = heard.contains(.v4(address))
+            let since = old[address] ?? now
+            nodes[address] = since
             let unknownSince =
                 peer.presence == .unknown ? since : leaderLostAt.map { max($0, since) }
             let end =

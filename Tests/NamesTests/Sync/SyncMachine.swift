@@ -94,6 +94,8 @@ final class SyncDaemon {
     var hasAdopted = false
     /// The backends that the engine reported last.
     var backends: Backends = [:]
+    /// The nodes that it reported as heard, and since when.
+    var heard: [IPAddress: Moment] = [:]
 
     init() {
         var rules = TableSync.Rules()

@@ -35,6 +35,10 @@ extension SyncWorld {
             }
             if daemon.backends["\(id)"]?.basis != .table { return "\(id) is not ready" }
         }
+        let nodes = Set(machines.filter { $0 !== machine }.map(\.address.address))
+        if isExact, !nodes.isSubset(of: daemon.heard.keys) {
+            return "it only hears \(daemon.heard.keys)"
+        }
         return nil
     }
 

@@ -201,6 +201,10 @@ final class SyncWorld {
         while let output = daemon.sync.next() {
             switch output {
             case .tables(let inputs): pass(inputs, to: machine)
+            case .heard(let nodes):
+                daemon.heard = Dictionary(
+                    uniqueKeysWithValues: nodes.map { ($0, daemon.heard[$0] ?? now) }
+                )
             case .peers(let peers):
                 machine.peers.merge(peers) { $1 }
                 observe(machine)

@@ -116,6 +116,42 @@ struct TableSyncTests {
         }
     }
 
+    @Test("however a daemon ends and starts, its tasks are only missing while it counts as silent")
+    func crashLoop() {
+        for seed in Self.seeds(12) {
+            let world = swarm(seed)
+            let owner = world.machines[2]
+            var gaps: Set<String> = []
+            world.observe = { machine in
+                // `SilentNodes` keeps a node's connections until it has been heard for 10 s.
+                guard machine !== owner, let since = machine.daemon?.heard[owner.address.address],
+                    world.now.milliseconds(since: since) >= 10_000
+                else { return }
+                for task in owner.tasks {
+                    let id = "\(SyncWorld.ids[task.network])"
+                    let hasPeer = machine.peers[id]?.contains(owner.peer(task.address)) == true
+                    let addresses = machine.daemon?.backends[id]?.taskAddresses ?? []
+                    if hasPeer, addresses.contains(task.address) { continue }
+                    gaps.insert("n\(machine.place) lacks \(task.id)")
+                }
+            }
+            func pause(_ limits: Int...) {
+                for _ in 0..<world.below(limits[world.below(limits.count)]) / 50 {
+                    world.advance(milliseconds: 50)
+                    world.machines.forEach(world.observe)
+                }
+            }
+            for _ in 0..<30 {
+                if world.below(2) == 0 { world.stop(owner) } else { world.kill(owner) }
+                pause(1_000, 20_000, 40_000)
+                world.start(owner)
+                pause(300, 1_000, 20_000)
+            }
+            #expect(gaps == [], "seed \(seed)")
+            world.expectRest(within: 40_000)
+        }
+    }
+
     @Test("with 300 networks and lost streams, a restart takes no task from any kernel")
     func manyNetworks() {
         for seed in Self.seeds(6) {

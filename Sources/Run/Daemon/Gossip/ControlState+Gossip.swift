@@ -40,9 +40,11 @@ extension ControlState {
     /// `kept`: the networks in which the kernel has backends from before the daemon's start.
     mutating func followBackends(
         kept: [String],
+        heard: @escaping (Set<IPAddress>) -> Void,
         peers: @escaping (Peers) -> Void,
         backends: @escaping (Backends) -> Void
     ) {
+        gossip.readers.heard = heard
         (gossip.readers.peers, gossip.readers.backends) = (peers, backends)
         tell(.balance(kept: Set(kept.map { NetworkID($0) })))
     }
@@ -96,6 +98,7 @@ extension ControlState {
             switch output {
             case .tables(let inputs): gossip.service?.node.change(inputs)
             case .names(let effect): publish(effect)
+            case .heard(let nodes): gossip.readers.heard(nodes)
             case .peers(let peers): gossip.readers.peers(peers)
             case .backends(let backends): gossip.readers.backends(backends)
             case .audited(let differences): gossip.readers.endAudits(differences)

@@ -1,3 +1,4 @@
+import Base
 import Gossip
 import GossipWire
 import HTTPAPI
@@ -15,6 +16,7 @@ struct GossipState: ~Copyable {
 
     /// Who gets the outputs of `tables`; they are called on the control thread, in order.
     struct Readers {
+        var heard: (Set<IPAddress>) -> Void = { _ in }
         var peers: (Peers) -> Void = { _ in }
         var backends: (Backends) -> Void = { _ in }
         var members: () -> Void = {}

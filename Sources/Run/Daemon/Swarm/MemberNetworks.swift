@@ -306,7 +306,9 @@ final class MemberNetworks: NodeNetworks {
         // The readers outlive the node, and must not keep its connection to the engine.
         try await around.loop.perform { [post = node.post] state in
             var known: (records: Peers, peers: [OverlayID: [OverlayPeer]]) = ([:], [:])
-            state.followBackends(kept: kept) { all in
+            state.followBackends(kept: kept) {
+                post(.network(.heard($0)))
+            } peers: { all in
                 var peers: [OverlayID: [OverlayPeer]] = [:]
                 for (network, records) in all {
                     guard let id = OverlayID(network) else { continue }

@@ -36,6 +36,13 @@ struct PeerTable {
         return peers.count < count
     }
 
+    /// The nodes that have entries, and whether all of their entries have an owner that is present.
+    func nodes(absent: Set<NodeName>) -> [IPAddress: Bool] {
+        // Unordered: the result is a dictionary.
+        let all = peers.values.lazy.map { ($0.record.tunnelAddress, !absent.contains($0.owner)) }
+        return Dictionary(all) { $0 && $1 }
+    }
+
     /// One peer for each address, except those at `own`, which are from an earlier run of this node.
     ///
     /// Of two with one address, that of a node which is not `absent` counts. Otherwise the first one

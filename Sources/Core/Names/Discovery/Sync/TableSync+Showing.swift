@@ -20,15 +20,28 @@ extension TableSync {
     }
 
     mutating func showPeers() {
-        var hasChanged = false
+        var (hasChanged, hasOtherNodes) = (false, false)
         for id in turn.peers.sorted() {
             let table = tables[id].flatMap { isWhole($0) ? $0 : nil }
+            let nodes = table?.peers.nodes(absent: members.absent)
+            if nodes != shown.nodes[id] { (shown.nodes[id], hasOtherNodes) = (nodes, true) }
             let list = table?.peers.list(besides: swarm.tunnel, absent: members.absent)
             if list == shown.peers["\(id)"] { continue }
             shown.peers["\(id)"] = list
             hasChanged = true
         }
+        if hasOtherNodes { showHeard() }
         if hasChanged { put(.peers(shown.peers)) }
+    }
+
+    /// After a restart, a node's entries belong to several runs, which gossip gives up one by one.
+    private mutating func showHeard() {
+        // Unordered: the result is a dictionary.
+        let all = Dictionary(shown.nodes.values.joined().map { ($0.key, $0.value) }) { $0 && $1 }
+        let heard = Set(all.filter(\.value).keys)
+        if heard == shown.heard { return }
+        shown.heard = heard
+        put(.heard(heard))
     }
 
     mutating func showBackends(of registry: borrowing Registry) {

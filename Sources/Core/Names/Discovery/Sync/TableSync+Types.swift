@@ -1,4 +1,4 @@
-import Base
+package import Base
 package import Gossip
 
 extension TableSync {
@@ -54,6 +54,10 @@ extension TableSync {
         case tables([NetworkDB.Input])
         /// The engine has changed the registry.
         case names(Effect)
+        /// The nodes whose entries are kept up to date, by their data path addresses.
+        ///
+        /// When an entry of another node goes, its container may still run.
+        case heard(Set<IPAddress>)
         case peers(Peers)
         case backends(Backends)
         /// The differences that an audit has repaired; nil if it was not completed.
@@ -94,6 +98,9 @@ extension TableSync {
     /// The peers and backends as they were last reported.
     struct Shown {
         var peers: Peers = [:]
+        /// The result of `PeerTable.nodes` for the networks in `peers`.
+        var nodes: [NetworkID: [IPAddress: Bool]] = [:]
+        var heard: Set<IPAddress> = []
         /// Nil until they are asked for.
         var backends: Backends?
         /// Networks in which the kernel has backends from before the daemon's start.

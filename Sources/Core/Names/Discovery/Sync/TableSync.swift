@@ -72,6 +72,7 @@ package struct TableSync: ~Copyable {
             (shown.backends, shown.kept, shown.outdated) = (nil, kept, [])
             if !kept.isEmpty { shown.patientUntil = now.advanced(milliseconds: rules.patience) }
             shown.backends = backends(after: [:], of: registry)
+            put(.heard(shown.heard))
             put(.peers(shown.peers))
             put(.backends(shown.backends ?? [:]))
         case .members(let news, let isLost): take(news, isLost: isLost, &registry, at: now)
