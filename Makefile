@@ -12,7 +12,7 @@ SECONDS_PER_TARGET ?= 60
 # The one suite that `make test` builds and runs, such as Overlay for Tests/OverlayTests; all quick ones by default.
 SUITE :=
 
-# A regular expression for the names of the tests to run in a suite, under a sanitizer or in `make steady`.
+# A regular expression for the names of the tests to run in a suite, under a sanitizer or in `make steady`, or of benchmarks.
 FILTER ?= .
 
 # How often `make steady` runs a test.
@@ -146,8 +146,8 @@ tsan: dependencies ## run the tests under the thread sanitizer
 
 ##@ Measure
 
-bench: build ## measure Waggle beside the programs it replaces
-	@WAGGLE_BIN="$(CURDIR)/$(RELEASE)" .ci/bench
+bench: build ## measure Waggle beside the programs it replaces; FILTER chooses benchmarks by name
+	@WAGGLE_BIN="$(CURDIR)/$(RELEASE)" .ci/bench '$(FILTER)'
 
 soak: build ## send a daemon as many queries as QUESTIONS; report the replies and its memory
 	WAGGLE_WITH=release WAGGLE_SUITE=Release .ci/build debug --build-tests
@@ -179,6 +179,6 @@ format: ## rewrite the sources in the house format
 
 lint: ## check the format and the scripts without changing anything
 	swift format lint --strict --configuration $(CONFIGURATION) -r Sources Tests
-	shellcheck --external-sources --source-path=SCRIPTDIR .ci/build .ci/dist/* .ci/executable .ci/lint-python .ci/portable .ci/run .ci/tools fixtures/differential/observe \
+	shellcheck --external-sources --source-path=SCRIPTDIR .ci/bench .ci/build .ci/dist/* .ci/executable .ci/lint-python .ci/portable .ci/run .ci/tools fixtures/differential/observe \
 		$$(find Tests/Scripts -type f \( -name '*.sh' -o ! -name '*.*' \))
 	.ci/lint-python
