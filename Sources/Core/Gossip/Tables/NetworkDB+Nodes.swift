@@ -40,6 +40,8 @@ extension NetworkDB {
         if before != .active { supersede(by: node, alive, at: now) }
         describe(node, alive)
         if before == .active { return }
+        // No `recovered` comes for a member that was dead meanwhile.
+        nodes[node]?.isDegraded = false
         move(node, to: .active, at: now)
         active.append(node)
         for network in attachments(of: node) { addParticipant(node, network, at: now) }
