@@ -24,6 +24,7 @@ extension NetworkDB {
         ackAt = ready.count > AckDigest.rootsMax ? now.advanced(milliseconds: 1000) : nil
         var chosen: [NetworkID] = []
         if ready.count > 4 * AckDigest.rootsMax {
+            continueReview(of: ready, at: now)
             // Among many, those in which an event may just have been lost get more turns.
             let recent = ready.filter {
                 now.milliseconds(since: networks[$0]?.changedAt ?? now) < 15_000
@@ -87,8 +88,13 @@ extension NetworkDB {
             !repairs.contains(where: { $0.node == node && $0.network == id })
         else { return }
         repairs.append((node, id, now))
-        networks[id]?.comparedAt = now
         counts.repairs += 1
+        sendOwners(of: id, to: node, at: now)
+    }
+
+    /// Begins to compare a network's table with a node.
+    mutating func sendOwners(of id: NetworkID, to node: NodeName, at now: Moment) {
+        networks[id]?.comparedAt = now
         publish(.owners(owners(of: id), isWhole: true), of: id, wantsAnswer: true, to: node)
     }
 
@@ -155,6 +161,7 @@ extension NetworkDB {
             if mine.count == their.count, mine.sum == their.sum { continue }
             // Recent events may still be on their way to the other node, or from it.
             if now.milliseconds(since: entries.lastStored(of: owner)) < rules.settle { continue }
+            review.isDue = true
             let older = entries.sum(of: owner, upTo: their.latest)
             if older.count == their.count, older.sum == their.sum {
                 // The other node has all entries up to its latest one.

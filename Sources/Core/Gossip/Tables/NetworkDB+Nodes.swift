@@ -14,13 +14,16 @@ extension NetworkDB {
         case .left(let node), .reaped(let node):
             if node != own { takeLeave(of: node, at: now) }
         case .degraded(let node): nodes[node]?.isDegraded = true
-        case .recovered(let node): nodes[node]?.isDegraded = false
+        case .recovered(let node):
+            nodes[node]?.isDegraded = false
+            review.isDue = true
+        case .cleared, .reconnected, .stalled: review.isDue = true
         case .joinSucceeded:
             let time = networkClock.tick()
             broadcastToAll(.node(NodeEvent(.join, own, at: time)), at: now)
             askWhereAlone(at: now)
-        case .suspected, .cleared, .conflict, .incompatible, .joinFailed, .joinRefused,
-            .datagramsLost, .isolated, .reconnected, .stalled, .restarting:
+        case .suspected, .conflict, .incompatible, .joinFailed, .joinRefused,
+            .datagramsLost, .isolated, .restarting:
             break
         }
     }
@@ -42,6 +45,7 @@ extension NetworkDB {
         if before == .active { return }
         // No `recovered` comes for a member that was dead meanwhile.
         nodes[node]?.isDegraded = false
+        if before == .failed { review.isDue = true }
         move(node, to: .active, at: now)
         active.append(node)
         for network in attachments(of: node) { addParticipant(node, network, at: now) }

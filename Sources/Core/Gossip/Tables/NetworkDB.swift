@@ -74,6 +74,7 @@ package struct NetworkDB: ~Copyable, Engine {
     var repairs: [(node: NodeName, network: NetworkID, at: Moment)] = []
     var ackAt: Moment?
     var ackTurn = 0
+    var review = Review()
     var reapAt: Moment
     var leaveAt: Moment?
     var restartAt: Moment?
