@@ -63,6 +63,7 @@ final class SwarmMember: Sendable {
             state.endGossip()
             state.followBackends(
                 kept: [Self.network],
+                heard: { _ in },
                 peers: self.peers.publish,
                 backends: board.publish
             )
