@@ -44,7 +44,7 @@ package struct Forwarder: ~Copyable, Engine {
     /// Maximum number of upstreams with stored health; the one asked longest ago is evicted first.
     package static let upstreamsMax = 1024
 
-    private let limits: Limits
+    let limits: Limits
     package var cache: ReplyCache
     var health: [Upstream: UpstreamHealth] = [:]
     var exchanges = NumberTable<Exchange>()
@@ -52,12 +52,12 @@ package struct Forwarder: ~Copyable, Engine {
     private var shared: [SharedKey: UInt64] = [:]
     var attempts = NumberTable<OpenAttempt>()
     /// The number of exchanges of each sandbox, by its slot plus 1.
-    private var loads = NumberTable<Int>()
+    var loads = NumberTable<Int>()
     private var waiterCount = 0
     private var nextNumber: UInt64 = 0
     private var silences = Heap<Timer>()
     var ends = Heap<Timer>()
-    private var outputs: [Output] = []
+    var outputs: [Output] = []
     private var taken = 0
     private var key: NameKey
 
@@ -96,9 +96,7 @@ package struct Forwarder: ~Copyable, Engine {
             change(open.upstream) { $0.failed(at: now) }
             moveOn(open.exchange, at: now)
         case .noSocket(let attempt):
-            guard let open = closed(attempt) else { return }
-            end(open.exchange, at: now)
-            for client in open.exchange.waiters { outputs.append(.fail(client, .limit)) }
+            lackedSocket(attempt, at: now)
         case .looped(let attempt):
             guard let open = closed(attempt) else { return }
             change(open.upstream) { $0.looped(at: now) }
@@ -409,7 +407,7 @@ package struct Forwarder: ~Copyable, Engine {
     }
 
     /// Removes an exchange with its attempts.
-    private mutating func end(_ exchange: Exchange, at now: Moment) {
+    mutating func end(_ exchange: Exchange, at now: Moment) {
         guard exchanges.remove(exchange.number) != nil else { return }
         // Callers may read it until the next one begins.
         if spares.count < Self.sparesMax { spares.append(exchange) }
@@ -468,34 +466,5 @@ package struct Forwarder: ~Copyable, Engine {
             shared[SharedKey(name: question.name, selector: question.selector)] = nil
         }
         return cache.forget(atOrBelow: name ?? .root)
-    }
-
-    // MARK: Fairness
-
-    private func load(of sandbox: Int) -> Int { loads[UInt64(sandbox) + 1] ?? 0 }
-
-    private mutating func addLoad(_ difference: Int, to sandbox: Int) {
-        let (number, new) = (UInt64(sandbox) + 1, load(of: sandbox) + difference)
-        if new > 0 { loads.set(number, to: new) } else { loads.remove(number) }
-    }
-
-    /// Makes room for one more exchange of a sandbox; false when that sandbox already has its
-    /// share.
-    private mutating func makeRoom(for sandbox: Int, at now: Moment) -> Bool {
-        if exchanges.count < limits.exchanges { return true }
-        let own = load(of: sandbox)
-        let active = loads.count + (own == 0 ? 1 : 0)
-        if own >= max(1, limits.exchanges / active) { return false }
-        var greediest = sandbox
-        for other in loads.keys.map({ Int($0 - 1) }) where load(of: other) > load(of: greediest) {
-            greediest = other
-        }
-        let oldest = exchanges.keys.first { exchanges[$0]?.question.sandbox == greediest }
-        guard greediest != sandbox, let yielded = oldest.flatMap({ exchanges[$0] }) else {
-            return false
-        }
-        end(yielded, at: now)
-        for client in yielded.waiters { outputs.append(.fail(client, .limit)) }
-        return true
     }
 }
