@@ -1,4 +1,5 @@
 import Base
+import HeapModule
 
 /// What happens when exchanges or sockets run out.
 extension Forwarder {
@@ -29,9 +30,15 @@ extension Forwarder {
         return true
     }
 
-    /// An attempt got no socket.
+    /// An attempt got no socket. The query fails only if no other attempt can still get a reply.
     mutating func lackedSocket(_ attempt: UInt64, at now: Moment) {
         guard let exchange = closed(attempt)?.exchange else { return }
+        if let other = exchange.open.last {
+            // The timer of the lost attempt would have started the next one.
+            let retry = now.advanced(milliseconds: Self.silenceMilliseconds)
+            silences.insert(Timer(moment: retry, subject: other, reason: .attemptSilent))
+            return
+        }
         end(exchange, at: now)
         for client in exchange.waiters { outputs.append(.fail(client, .limit)) }
     }

@@ -55,7 +55,7 @@ package struct Forwarder: ~Copyable, Engine {
     var loads = NumberTable<Int>()
     private var waiterCount = 0
     private var nextNumber: UInt64 = 0
-    private var silences = Heap<Timer>()
+    var silences = Heap<Timer>()
     var ends = Heap<Timer>()
     var outputs: [Output] = []
     private var taken = 0
