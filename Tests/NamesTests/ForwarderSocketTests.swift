@@ -39,4 +39,26 @@ struct ForwarderSocketTests {
         bench.handle(.reply(attempt: retry.number, Bench.answer()))
         #expect(bench.answers[client] != nil)
     }
+
+    @Test("a probe that ends without a result is sent again", arguments: [false, true])
+    func probe(hasSocket: Bool) throws {
+        var bench = Bench()
+        for number in 0..<3 {
+            bench.ask(try Bench.question(Bench.group(2), "h\(number).example"))
+            bench.handle(.unreachable(attempt: bench.sent[2 * number].number))
+            bench.handle(.reply(attempt: bench.sent[2 * number + 1].number, Bench.answer()))
+        }
+        bench.advance(milliseconds: 1001)
+        bench.ask(try Bench.question(Bench.group(2), "probe.example"))
+        let probe = bench.sent[7].number
+        if hasSocket {
+            for _ in 0..<Forwarder.strangeMax { bench.handle(.strange(attempt: probe)) }
+        } else {
+            bench.handle(.noSocket(attempt: probe))
+        }
+        bench.handle(.reply(attempt: bench.sent[6].number, Bench.answer()))
+        let before = bench.sent.count
+        bench.ask(try Bench.question(Bench.group(2), "again.example"))
+        #expect(bench.sent[before...].map(\.upstream) == [Bench.upstream(2), Bench.upstream(1)])
+    }
 }

@@ -429,6 +429,7 @@ package struct Forwarder: ~Copyable, Engine {
     mutating func closed(_ number: UInt64) -> OpenAttempt? {
         guard let open = attempts.remove(number) else { return nil }
         open.exchange.open.removeAll { $0 == number }
+        if open.isProbe { change(open.upstream) { $0.isProbed = false } }
         outputs.append(.close(attempt: number))
         return open
     }
