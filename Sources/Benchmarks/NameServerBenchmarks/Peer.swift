@@ -42,18 +42,18 @@ struct Peer {
         return found
     }
 
-    /// Nanoseconds of CPU time that the server's threads have used, including system calls.
-    var cpuNanoseconds: Int {
-        var sum = 0
+    /// Nanoseconds of CPU time that each of the server's threads has used, including system calls.
+    var cpuNanoseconds: [String: Int] {
+        var times: [String: Int] = [:]
         for process in processes {
             let tasks = "/proc/\(process)/task"
             for thread in (try? FileManager.default.contentsOfDirectory(atPath: tasks)) ?? [] {
                 let file = "\(tasks)/\(thread)/schedstat"
                 let text = try? String(contentsOfFile: file, encoding: .utf8)
-                sum += text?.split(separator: " ").first.flatMap { Int($0) } ?? 0
+                times[thread] = text?.split(separator: " ").first.flatMap { Int($0) }
             }
         }
-        return sum
+        return times
     }
 
     /// Starts a program on the servers' CPU.

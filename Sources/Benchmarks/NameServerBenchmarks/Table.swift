@@ -36,7 +36,8 @@ struct Row {
             for (index, entry) in entries.enumerated() {
                 let before = entry.peer.cpuNanoseconds
                 let outcome = try load.run(entry.questions, at: entry.peer.place)
-                let spent = entry.peer.cpuNanoseconds - before
+                // By thread, since an idle one may end during the round.
+                let spent = entry.peer.cpuNanoseconds.map { $1 - (before[$0] ?? 0) }.reduce(0, +)
                 // The first round warms caches and branch predictors.
                 if round == 0 || outcome.answered == 0 { continue }
                 samples[index].append(
