@@ -54,11 +54,15 @@ struct ImageDemand: Sendable {
                 guard let node = old.node, let build = state.nextBuild(after: old) else { continue }
                 awaited.insert(Need(node: node, build: build))
             }
+            // Tasks share a few templates, whose labels are parsed only once.
+            var parsed: [ObjectIdentifier: [ImageBuild]] = [:]
             for task in state.sharedTasks(of: id) where task.value.isLive {
                 let isWaiting = task.value.observed < .ready && task.value.desired < .shutdown
-                guard isWaiting || task.value.template !== service.value.template,
-                    case let all = note(task.value.template.value.spec), isWaiting,
-                    task.value.observed >= .assigned, let node = task.value.node,
+                let template = task.value.template
+                guard isWaiting || template !== service.value.template else { continue }
+                let all = parsed[ObjectIdentifier(template)] ?? note(template.value.spec)
+                parsed[ObjectIdentifier(template)] = all
+                guard isWaiting, task.value.observed >= .assigned, let node = task.value.node,
                     let build = state.find(node)?.value.build(among: all)
                 else { continue }
                 needs.insert(Need(node: node, build: build))
