@@ -80,8 +80,8 @@ struct NameNews {
             }
         }
         for (network, names) in byNetwork {
-            let placed = state.tasks(on: network).filter { $0.observed >= .assigned }
-            for node in Set(placed.compactMap(\.node)).sorted() {
+            let placed = state.sharedTasks(on: network).filter { $0.value.observed >= .assigned }
+            for node in Set(placed.compactMap { $0.value.node }).sorted() {
                 byNode[node, default: []].append(names)
             }
         }

@@ -136,10 +136,13 @@ extension ClusterState {
     }
     /// Live tasks that are attached to the network or wait for it.
     package func tasks(on network: NetworkID) -> [SwarmTask] {
+        sharedTasks(on: network).sorted { $0.id < $1.id }.map { $0.value }
+    }
+    /// The same tasks by service, without copies.
+    func sharedTasks(on network: NetworkID) -> [Shared<SwarmTask>] {
         networkTasks.keys(from: Pair(network, .first)) { $0.first == network }
-            .flatMap { tasks(of: $0.second) }
-            .filter { $0.isLive && $0.heldNetworks.contains(network) }
-            .sorted { $0.id < $1.id }
+            .flatMap { sharedTasks(of: $0.second) }
+            .filter { $0.value.isLive && $0.value.heldNetworks.contains(network) }
     }
     package func services(on network: NetworkID) -> [Service] {
         networkServices.keys(from: Pair(network, .first)) { $0.first == network }
