@@ -30,7 +30,7 @@ extension Forwarder {
         return true
     }
 
-    /// An attempt got no socket. The query fails only if no other attempt can still get a reply.
+    /// Fails the query of an attempt without a socket, unless another attempt can get a reply.
     mutating func lackedSocket(_ attempt: UInt64, at now: Moment) {
         guard let exchange = closed(attempt)?.exchange else { return }
         if let other = exchange.open.last {
