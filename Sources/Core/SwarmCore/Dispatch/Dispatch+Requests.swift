@@ -35,13 +35,18 @@ extension Dispatch {
         case (.drain(let task), .session): drain(task, of: peer.node, on: id, at: now)
         case (_, .session):
             use(id, as: .session, until: sessionLimit(at: now))
-            receive(message, from: peer.node, on: id)
+            receive(message, from: peer.node, on: id, at: now)
         default: refuse(id, .invalid, Self.isMisplaced)
         }
     }
 
     /// Takes a message of an open session.
-    private mutating func receive(_ message: NodeMessage, from node: NodeID, on id: LinkID) {
+    private mutating func receive(
+        _ message: NodeMessage,
+        from node: NodeID,
+        on id: LinkID,
+        at now: Moment
+    ) {
         switch message {
         case .beat:
             put(.received(node))
@@ -52,7 +57,8 @@ extension Dispatch {
         case .describe(let description): describe(node, description, on: id)
         case .attach(let wanted): attach(wanted, of: node, on: id)
         case .report(let number, let reports): take(reports, number, from: node, on: id)
-        case .wantLog(let log, let task, let query): passOn(log, task, query, to: node, on: id)
+        case .wantLog(let log, let task, let query):
+            passOn(log, task, query, to: node, on: id, at: now)
         case .confirm(let task): confirmDrain(of: task, by: node)
         case .leave:
             put(.left(node))

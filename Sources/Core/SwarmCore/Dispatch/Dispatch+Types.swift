@@ -171,6 +171,19 @@ extension Dispatch {
         var limit: Moment
     }
 
+    /// Logs and other calls to nodes.
+    struct Calls {
+        /// Those that this manager reads.
+        var own: [LogID: LogRequest] = [:]
+        var waiting = WaitingCalls()
+
+        /// When the first one without a connection is given up.
+        var nextLimit: Moment {
+            let first = own.values.lazy.filter { $0.link == nil }.map(\.limit).min()
+            return min(first ?? .distantFuture, waiting.nextLimit)
+        }
+    }
+
     struct LogRequest {
         let node: NodeID
         /// Nil until the node opens a connection for the log.

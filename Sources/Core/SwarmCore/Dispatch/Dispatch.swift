@@ -23,7 +23,7 @@ package struct Dispatch: ~Copyable, Engine {
     private var idleLinks: [NodeID?: Int] = [:]
     /// When each node opened its latest sessions.
     private var hellos: [NodeID: [Moment]] = [:]
-    var logs: [LogID: LogRequest] = [:]
+    var calls = Calls()
     var queue = ProposalQueue()
     var round = RenewalRound()
     var idGenerator: IDGenerator
@@ -57,8 +57,9 @@ package struct Dispatch: ~Copyable, Engine {
             for item in queue.settle(number, isApplied: isApplied, at: now) { answer(item) }
         case .wantLog(let id, let task, let query): want(id, task, query, at: now)
         case .input(let id, let bytes):
-            if let link = logs[id]?.link { put(.send(link, .input(bytes))) }
-        case .dropLog(let id): if let link = logs.removeValue(forKey: id)?.link { close(link, "") }
+            if let link = calls.own[id]?.link { put(.send(link, .input(bytes))) }
+        case .dropLog(let id):
+            if let link = calls.own.removeValue(forKey: id)?.link { close(link, "") }
         }
         settle(at: now)
     }
@@ -97,6 +98,7 @@ package struct Dispatch: ~Copyable, Engine {
             news.sent = new
             welcome = Welcome(new)
         }
+        reviewWaitingCalls()
         let root = new.cluster?.value.rootCA.rotation?.crossSigned ?? []
         if root != round.root { round = RenewalRound(root: root, waiting: sessions.keys.sorted()) }
         guard let changes else {
@@ -217,6 +219,7 @@ package struct Dispatch: ~Copyable, Engine {
             if case .log? = links[id]?.use { continue }
             sendOn(id)
         }
+        handOverWaitingCalls()
         news = News()
         hellos = [:]
         queue.reset()
@@ -305,16 +308,16 @@ package struct Dispatch: ~Copyable, Engine {
                 refuse(id, .later, reason)
             }
         }
-        for id in logs.keys.sorted() {
-            guard let log = logs[id], log.link == nil, log.limit <= now else { continue }
+        for id in calls.own.keys.sorted() {
+            guard let log = calls.own[id], log.link == nil, log.limit <= now else { continue }
             endLog(id, .noAnswer)
         }
+        calls.waiting.expire(at: now)
         hellos = hellos.filter { _, times in
             times.contains { now < $0.advanced(milliseconds: Rules.helloMilliseconds) }
         }
         let link = links.values.lazy.map(\.limit).min() ?? .distantFuture
-        let log = logs.values.lazy.filter { $0.link == nil }.map(\.limit).min() ?? .distantFuture
-        nextLook = min(link, log)
+        nextLook = min(link, calls.nextLimit)
     }
 
     // MARK: Sessions
@@ -365,6 +368,7 @@ package struct Dispatch: ~Copyable, Engine {
         all.isComplete = true
         all.files = TaskFiles(of: all.tasks, in: state)
         put(.send(id, .assign(all)))
+        sendWaitingCalls(to: node)
         compareRole(of: node)
         if !round.root.isEmpty { round.waiting.append(node) }
     }

@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # Machines that are not like the others: settings of dockerd, an old nft, and a missing feature.
 declare root work
+declare -a daemons
 
 timeout 20m python3 "$root/fixtures/demo/upstream.py" "$work/upstream" 192.0.2.254 53 &
 upstream=$!
@@ -25,9 +26,15 @@ outside=(nslookup -type=a www.example.net)
 resolves() { prints '^Name:' "$@" "${outside[@]}"; }
 eventually "a task asks the engine's DNS server" resolves docker exec web.1
 check "so does a container" resolves docker run --rm --network shop box:1
+remote=$(docker service ps --format '{{.Name}}' -f node=node2 -f desired-state=running web)
+kill -STOP "${daemons[2]}"
 kill_daemon 1
 start_daemon 1
-check "also after a restart" resolves docker exec web.1
+eventually "the manager leads again" prints Leader docker node ls
+# Nothing shows that a request waits, so node2 stays away for a second in which it arrives.
+{ sleep 1 && kill -CONT "${daemons[2]}"; } &
+check "an exec waits for a node that has not connected yet" docker exec "$remote" hostname
+for task in web.1 web.2; do check "$task asks that server after a restart" resolves docker exec "$task"; done
 
 create own --dns 127.0.0.1 --constraint node.hostname==node1 box:1 sleep 999
 eventually "a task with --dns 127.0.0.1 runs" docker exec own.1 hostname

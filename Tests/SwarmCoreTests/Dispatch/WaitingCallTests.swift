@@ -1,0 +1,129 @@
+import Base
+import Raft
+import SwarmCore
+import Testing
+
+@Suite("Calls to a node that is ready and has no session")
+struct WaitingCallTests {
+    /// A leader, another manager with a session, and the node with its task.
+    private struct Swarm: ~Copyable {
+        var leader: Reception
+        let node: NodeID
+        let task: TaskID
+        let reader: Dispatch.LinkID
+
+        init() throws {
+            var leader = try Reception()
+            let other = try leader.cluster.makeManager("reader", raftID: 7)
+            let node = try leader.cluster.makeNode("a")
+            let task = try leader.makeTask("web", on: node)
+            var status = Node.Status()
+            status.state = .ready
+            try leader.cluster.apply(.setNodeStatus(node, status))
+            try leader.settle()
+            let reader = try leader.begin(other, as: .manager)
+            (self.node, self.task, self.reader) = (node, task, reader)
+            self.leader = leader
+        }
+
+        mutating func mark(_ state: Node.State) throws {
+            var status = Node.Status()
+            status.state = state
+            try leader.cluster.apply(.setNodeStatus(node, status))
+            try leader.settle()
+        }
+
+        mutating func call(_ number: UInt64, onLeader: Bool = true) throws {
+            let id = LogID(high: number, low: 0)
+            leader.dispatch.handle(
+                onLeader
+                    ? .wantLog(id, task, LogQuery())
+                    : .received(reader, .wantLog(id, task, LogQuery())),
+                at: leader.now
+            )
+            try leader.settle()
+        }
+
+        /// Opens the node's session, and returns the calls that follow its tasks.
+        mutating func connect() throws -> [String] {
+            let link = try leader.begin(node)
+            return (leader.sent[link] ?? []).drop { $0.assignment == nil }.compactMap {
+                if case .sendLog(let id, _, _, let to) = $0 { "\(id.high) \(to)" } else { nil }
+            }
+        }
+    }
+
+    @Test("the node gets each call that still has a reader, once", arguments: 0..<UInt64(30))
+    func delivered(seed: UInt64) throws {
+        var swarm = try Swarm()
+        var dice = SeededGenerator(seed: seed)
+        var wanted: [(text: String, limit: Moment)] = []
+        for number in 0..<UInt64(12) {
+            let onLeader = dice.below(2) == 0
+            try swarm.call(number, onLeader: onLeader)
+            let now = swarm.leader.now
+            if onLeader, dice.below(3) == 0 {
+                swarm.leader.dispatch.handle(.dropLog(LogID(high: number, low: 0)), at: now)
+            } else {
+                wanted.append(
+                    (
+                        "\(number) \(onLeader ? "" : "reader:2377")",
+                        now.advanced(milliseconds: 10_000)
+                    )
+                )
+            }
+            try swarm.leader.say(.beat, on: swarm.reader)
+            try swarm.leader.wait(milliseconds: UInt64(dice.below(3_000)))
+        }
+        let now = swarm.leader.now
+        let (first, second) = (try swarm.connect(), try swarm.connect())
+        #expect(first == wanted.filter { now < $0.limit }.map(\.text))
+        #expect(second == [])
+    }
+
+    @Test(
+        "a call ends once the node is known to be away",
+        arguments: [Node.State.disconnected, .down]
+    )
+    func away(state: Node.State) throws {
+        var swarm = try Swarm()
+        try swarm.call(1)
+        let before = swarm.leader.logLines
+        try swarm.mark(state)
+        try swarm.call(2)
+        let (after, sent) = (swarm.leader.logLines, try swarm.connect())
+        #expect(before == [] && sent == [])
+        #expect(after == ["end: it is not connected", "end: it is not connected"])
+    }
+
+    @Test("a call ends after ten seconds")
+    func limit() throws {
+        var swarm = try Swarm()
+        try swarm.call(1)
+        try swarm.leader.wait(milliseconds: 10_000)
+        let lines = swarm.leader.logLines
+        #expect(lines == ["end: it did not answer"])
+    }
+
+    @Test("a manager that leads no more asks the next leader")
+    func deposed() throws {
+        var swarm = try Swarm()
+        try swarm.call(1)
+        try swarm.call(2, onLeader: false)
+        swarm.leader.isLeading = false
+        _ = try swarm.leader.cluster.makeNode("b")
+        try swarm.leader.settle()
+        let asked = swarm.leader.orders.compactMap { order -> UInt64? in
+            if case .wantLog(let id, _, _) = order { id.high } else { nil }
+        }
+        #expect(asked == [1])
+    }
+
+    @Test("at most a thousand calls wait for one node")
+    func bounded() throws {
+        var swarm = try Swarm()
+        for number in 0..<UInt64(1_010) { try swarm.call(number, onLeader: false) }
+        let sent = try swarm.connect()
+        #expect(sent.count == 1_000)
+    }
+}
