@@ -43,10 +43,10 @@ struct SwarmNodesTests {
             #expect(logs.split(separator: "\n") == ["hello", "hello", "hello"])
 
             // A drained node gives its tasks away.
-            try await manager.done("node update --availability drain two")
+            try await manager.change("node update --availability drain two")
             #expect(await eventually { (try? await second.done("ps -q")) == "" })
             #expect(await manager.runs("web", 3, image: "box:1"))
-            try await manager.done("node update --availability active two")
+            try await manager.change("node update --availability active two")
 
             // A node that is cut off is replaced, and stops its task when it returns.
             let before = try await third.done("ps -q --no-trunc")

@@ -72,7 +72,11 @@ deploy() { check "$1 is deployed" docker stack deploy --resolve-image never --de
 
 # Ends the scenario unless a command succeeds: check WHAT COMMAND...
 check() {
-    "${@:2}" > "$work/output" 2>&1 || give_up "$1"
+    local attempts=10
+    until "${@:2}" > "$work/output" 2>&1; do
+        # As in Docker, a change is refused if the leader writes to the object between docker's read and its write.
+        { ((--attempts)) && grep -q 'update out of sequence' "$work/output"; } || give_up "$1"
+    done
     echo "ok $SECONDS s: $1"
 }
 

@@ -81,8 +81,9 @@ check "an unknown label gets a warning" prints 'the nearest is waggle.after' eva
     "docker service create -d --name disk -l waggle.afetr=db -l waggle.devices=/dev/null ${box[*]} 2>&1"
 eventually "a device that no node allows keeps the task pending" prints 'engine.devices does not allow' tasks disk
 
-check "four tasks start on node1" eval "docker node update --availability pause node2 &&
-    docker service create -q --update-monitor 100ms --name even --replicas 4 ${box[*]} && docker node update --availability active node2"
+check "node2 is paused" docker node update --availability pause node2
+check "four tasks start on node1" docker service create -q --update-monitor 100ms --name even --replicas 4 "${box[@]}"
+check "node2 is active" docker node update --availability active node2
 check "they are rebalanced" prints '^even$' waggle_on 1 rebalance even
 eventually "two run on node2" eval "[ \$(on 2 ps -q --filter name=even | wc -l) -eq 2 ]"
 

@@ -104,10 +104,10 @@ eventually "and is left out" lists '2 3'
 echo "figure: a node that knows of its broken port leaves the zone's answers after $(((${EPOCHREALTIME/./} - begun) / 1000)) ms"
 at 1 nft delete table ip cut
 eventually "until it does again" lists '1 2 3'
-docker node update --availability drain node1 > /dev/null
+check "node1 is drained" docker node update --availability drain node1
 eventually "a drained node is left out" lists '2 3'
 check "but stays a name server" prints '^node1' outside 1 '' NS +short
-docker node update --availability active node1 > /dev/null
+check "node1 is active" docker node update --availability active node1
 nsenter --net=/run/netns/node2 timeout 2m busybox httpd -f -p 8081 &
 holder=$!
 create held -p 8081:80 box:1 sleep 999
@@ -118,10 +118,10 @@ kill "$holder"
 
 check "a public address has to be one" refuses 'invalid label waggle.address' docker node update --label-add waggle.address=www node2
 at 2 ip address add 192.0.2.102/24 dev eth0
-docker node update --label-add waggle.address=192.0.2.102 node2 > /dev/null
+check "node2 gets one" docker node update --label-add waggle.address=192.0.2.102 node2
 eventually "it replaces the advertised one" lists '1 102 3'
 eventually "the doctor finds no name server there" refuses 'does not answer at its listed address 192.0.2.102:53' waggle_on 1 doctor
-docker node update --label-rm waggle.address node2 > /dev/null
+check "the address is removed" docker node update --label-rm waggle.address node2
 
 kill_daemon 1
 start_daemon 1

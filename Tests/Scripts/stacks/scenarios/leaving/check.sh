@@ -24,12 +24,12 @@ for name in key old new; do head -c 32 /dev/urandom > "$work/$name"; done
 docker secret create old "$work/old" > /dev/null
 docker network create -d overlay --attachable --subnet 10.9.0.0/24 shop > /dev/null
 # The data is not on the manager, which has stopped its own tasks long before the database.
-docker node update --availability pause node1 > /dev/null
+check "node1 is paused" docker node update --availability pause node1
 create pair --replicas 2 --mount source=pair,target=/data --update-order start-first "${idle[@]}"
 create db --network shop --mount source=rows,target=/data --secret old --stop-grace-period 2m --stop-signal USR1 \
     box sh -c 'trap "sleep 25; cat /pending >> /data/rows; exit" USR1; sleep 9999 & wait'
 eventually "the tasks with data run" runs 3 db pair
-docker node update --availability active node1 > /dev/null
+check "node1 is active" docker node update --availability active node1
 pair() { places pair | cut -d' ' -f2 | sort; docker service inspect -f '{{json .Spec.UpdateConfig}} {{.Spec.Labels}}' pair; }
 pair_before=$(pair)
 create web --env VERSION=1 --restart-condition none "${idle[@]}"

@@ -32,7 +32,7 @@ head -c 32 /dev/urandom > "$work/key"
 docker secret create early "$work/secret" > /dev/null
 # The first secret is in a snapshot, the second in the log after it.
 docker swarm update --snapshot-interval 10 > /dev/null
-docker node update --label-add zone=b node2 > /dev/null
+check "node2 gets a label" docker node update --label-add zone=b node2
 docker network create -d overlay --attachable shop > /dev/null
 create() {
     check "$1 is created" docker service create -d --no-resolve-image --stop-signal KILL --endpoint-mode "${mode:-dnsrr}" --name "$@"
