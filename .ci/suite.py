@@ -50,7 +50,9 @@ class Test:
 
     @property
     def first_line(self):
-        return self.issues[0].split("\n")[0] if self.issues else ""
+        """The step at which a scenario has failed, or else the beginning of the first issue."""
+        lines = self.issues[0].split("\n") if self.issues else [""]
+        return next((line for line in lines if line.startswith("FAILED: ")), lines[0])
 
 
 @dataclasses.dataclass

@@ -28,7 +28,14 @@ struct SwarmScenarioTests {
             environment: environment,
             seconds: 850
         )
-        #expect(outcome.status == 0, "\(outcome.output.drop { $0 != "F" })")
+        // A command outside a check ends the scenario too, and only its error says why.
+        let failure = outcome.output.firstRange(of: "FAILED: ").map {
+            outcome.output[$0.lowerBound...]
+        }
+        #expect(
+            outcome.status == 0,
+            "\(failure ?? "FAILED: \(outcome.error.suffix(500))\n\(outcome.output.suffix(500))")"
+        )
         for line in outcome.output.split(separator: "\n") where line.hasPrefix("figure: ") {
             figure(String(line.dropFirst(8)))
         }
