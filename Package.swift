@@ -256,12 +256,22 @@ let package = Package(
         .target(
             name: "Transfers",
             dependencies: [
-                "Agent", "Base", "ClusterPort", "DockerWire", "HTTPClient", "JSONWire", "LinuxSystem", "OpenSSL", "SwarmCore", "Waiting",
+                "Agent", "Base", "ClusterPort", "DockerWire", "HTTPClient", "JSONWire",
+                "LinuxSystem", "OpenSSL", "SwarmCore", "Waiting",
             ],
             path: "Sources/Run/Transfers",
             swiftSettings: house
         ),
-.target(name: "Tasks", dependencies: ["Agent", "Base", "DataPlane", "DockerWire", "Gate", "JSONWire", "LinuxSystem", "Manager", "Names", "Node", "NodeStore", "Overlay", "SwarmCore", "Transfers", "Waiting", logging], path: "Sources/Run/Tasks", swiftSettings: house),
+        .target(
+            name: "Tasks",
+            dependencies: [
+                "Agent", "Base", "DataPlane", "DockerWire", "Gate", "JSONWire", "LinuxSystem",
+                "Manager", "Names", "Node", "NodeStore", "Overlay", "SwarmCore", "Transfers",
+                "Waiting", logging,
+            ],
+            path: "Sources/Run/Tasks",
+            swiftSettings: house
+        ),
         .target(
             name: "Routes",
             dependencies: [
@@ -279,7 +289,8 @@ let package = Package(
                 "JSONWire", "Containers", "Gossip", "GossipWire", "GossipNode", "ClusterWire",
                 "Agent", "ClusterPort", "DataPlane", "DockerWire", "HTTPClient", "Journal",
                 "JournalWire", "Manager", "OpenSSL", "Overlay", "Raft", "RaftNode", "SwarmCore",
-                "Configuration", "Node", "NodeStore", "Routes", "Tasks", "Transfers", "Waiting", logging,
+                "Configuration", "Node", "NodeStore", "Routes", "Tasks", "Transfers", "Waiting",
+                logging,
                 unixSignals,
             ],
             path: "Sources/Run/Daemon",
@@ -292,7 +303,8 @@ let package = Package(
                 "Simulation", "Journal", "JournalWire", "OpenSSL", "RaftNode", "Configuration",
                 "HTTPClient", "NodeStore", "ClusterPort", "DataPlane", "DockerWire", "Manager",
                 "Raft",
-                "Node", "Sodium", "SwarmCore", "SwarmKitWire", "Waiting", arguments, nioCore, nioPosix,
+                "Node", "Sodium", "SwarmCore", "SwarmKitWire", "Waiting", arguments, nioCore,
+                nioPosix,
                 unixSignals,
             ],
             path: "Sources/Run/waggle",
@@ -327,7 +339,14 @@ let package = Package(
             path: "Sources/Testing/SimulatedEngine",
             swiftSettings: house
         ),
-.target(name: "SimulatedNetworks", dependencies: ["Agent", "DataPlane", "Node", "Overlay", "SwarmCore", "Tasks", "Waiting"], path: "Sources/Testing/SimulatedNetworks", swiftSettings: house),
+        .target(
+            name: "SimulatedNetworks",
+            dependencies: [
+                "Agent", "DataPlane", "Node", "Overlay", "SwarmCore", "Tasks", "Waiting",
+            ],
+            path: "Sources/Testing/SimulatedNetworks",
+            swiftSettings: house
+        ),
         .target(
             name: "VirtualGossip",
             dependencies: ["Base", "Gossip"],
@@ -377,7 +396,8 @@ let package = Package(
         tests(
             "NodeCore",
             [
-                "Base", "DockerWire", "Gossip", "JSONWire", "ModelSwarm", "Names", "Node", "Overlay",
+                "Base", "DockerWire", "Gossip", "JSONWire", "ModelSwarm", "Names", "Node",
+                "Overlay",
                 "SwarmCore", "VirtualGossip",
             ]
         ),
@@ -434,7 +454,8 @@ let package = Package(
             [
                 "Agent", "Base", "ClusterPort", "Daemon", "DataPlane", "DockerWire", "HTTPAPI",
                 "HTTPClient", "InProcess", "JSONWire", "LinuxSystem", "Names", "Node", "NodeStore",
-                "OpenSSL", "Overlay", "Routes", "SimulatedEngine", "SimulatedNetworks", "SwarmCore", "Tasks", "Transfers", "Waiting", logging,
+                "OpenSSL", "Overlay", "Routes", "SimulatedEngine", "SimulatedNetworks", "SwarmCore",
+                "Tasks", "Transfers", "Waiting", logging,
             ]
         ),
         tests("JSONWire", ["JSONWire"]),
@@ -499,7 +520,10 @@ if extras.contains("peers") {
     package.targets += [
         tests(
             "Cluster",
-            ["Base", "Harness", "KeyValue", "KeyValueService", "LinuxSystem", "MemberService"]
+            [
+                "Base", "Harness", "KeyValue", "KeyValueService", "LinuxSystem", "MemberService",
+                "waggle",
+            ]
         ),
         tests(
             "Peer",
