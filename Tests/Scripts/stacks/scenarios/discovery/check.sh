@@ -83,13 +83,15 @@ docker service rm dns > /dev/null
 kill_daemon 3
 WAGGLE_OVERLAY_PUBLISH=127.0.0.0/8 start_daemon 3
 eventually "a node whose ports are closed is left out" is '192.0.2.1 192.0.2.2' outside 1 web +short
+# On busy cores the graceful restart below outlasts three default heartbeats, and node3 would lose its task.
+# The new period counts from a node's next heartbeat or session, so it is set one restart earlier.
+eventually "managers wait longer for a node" docker swarm update --dispatcher-heartbeat 20s
 kill_daemon 3
 start_daemon 3
 eventually "until they are open" is '192.0.2.1 192.0.2.2 192.0.2.3' outside 1 web +short
 
-# On busy cores the restart below outlasts three default heartbeats, and node3 would lose its task.
-eventually "managers wait longer for a node" docker swarm update --dispatcher-heartbeat 20s
 lists() { is "$1" eval "outside 1 ${2:-web} +short | cut -d . -f 4"; }
+eventually "node3 has its new session" docker exec db.1 hostname
 kill "${daemons[3]}"
 wait "${daemons[3]}"
 for round in $(seq 40); do
