@@ -92,10 +92,7 @@ struct DispatchLogTests {
         var reception = try Reception(isLeading: false)
         let node = try reception.cluster.makeNode("a")
         let task = try reception.makeTask("web", on: node)
-        var status = Node.Status()
-        status.state = .down
-        try reception.cluster.apply(.setNodeStatus(node, status))
-        try reception.settle()
+        try reception.mark(node, as: .down)
         let id = LogID(high: 1, low: 2)
         reception.dispatch.handle(.wantLog(id, task, LogQuery()), at: reception.now)
         try reception.settle()

@@ -82,6 +82,14 @@ struct Reception: ~Copyable {
         return link
     }
 
+    /// Sets a node's status, and passes on the state.
+    mutating func mark(_ node: NodeID, as state: Node.State) throws {
+        var status = Node.Status()
+        status.state = state
+        try cluster.apply(.setNodeStatus(node, status))
+        try settle()
+    }
+
     /// A service's task that waits on the node, with an address on the network.
     mutating func makeTask(
         _ name: String,

@@ -17,20 +17,10 @@ struct WaitingCallTests {
             let other = try leader.cluster.makeManager("reader", raftID: 7)
             let node = try leader.cluster.makeNode("a")
             let task = try leader.makeTask("web", on: node)
-            var status = Node.Status()
-            status.state = .ready
-            try leader.cluster.apply(.setNodeStatus(node, status))
-            try leader.settle()
+            try leader.mark(node, as: .ready)
             let reader = try leader.begin(other, as: .manager)
             (self.node, self.task, self.reader) = (node, task, reader)
             self.leader = leader
-        }
-
-        mutating func mark(_ state: Node.State) throws {
-            var status = Node.Status()
-            status.state = state
-            try leader.cluster.apply(.setNodeStatus(node, status))
-            try leader.settle()
         }
 
         mutating func call(_ number: UInt64, onLeader: Bool = true) throws {
@@ -89,7 +79,7 @@ struct WaitingCallTests {
         var swarm = try Swarm()
         try swarm.call(1)
         let before = swarm.leader.logLines
-        try swarm.mark(state)
+        try swarm.leader.mark(swarm.node, as: state)
         try swarm.call(2)
         let (after, sent) = (swarm.leader.logLines, try swarm.connect())
         #expect(before == [] && sent == [])
