@@ -1,5 +1,6 @@
 import Base
 import Overlay
+import Seeds
 import Testing
 
 @Suite("Overlay: the machine's firewalls and settings")
@@ -43,20 +44,93 @@ struct HostTests {
         }
     }
 
-    @Test("in Docker's chain, rules follow those of the administrator, and replies pass first")
-    func dockerUser() {
-        var view = KernelView(forwardFilter: ForwardFilter(listing: Self.docker))
+    private static let jumps = ["-i", "-o"].map {
+        "\($0) waggle_gwbridge -m conntrack --ctstate NEW -j DOCKER-USER"
+    }
+
+    @Test("an upgrade moves the rules behind Docker's chain, and accepts at every moment")
+    func upgrade() {
+        let earlier = [
+            "-i waggle_gwbridge -m conntrack --ctstate RELATED,ESTABLISHED,DNAT -j ACCEPT",
+            "-i waggle_gwbridge -j DOCKER-ISOLATION-STAGE-1",
+            "-o waggle_gwbridge -j DOCKER-ISOLATION-STAGE-1",
+            "-i waggle_gwbridge -j DOCKER-ISOLATION-STAGE-2", "-i waggle_gwbridge -j DOCKER",
+            "-i waggle_gwbridge -j ACCEPT", "-o waggle_gwbridge -j ACCEPT",
+        ]
+        let listing = Self.docker + earlier.map { "\n-A DOCKER-USER \($0)" }.joined()
+        var view = KernelView(forwardFilter: ForwardFilter(listing: listing))
         #expect(
             Self.changes(&view) == [
-                "DOCKER-USER 2 -i waggle_gwbridge -m conntrack --ctstate RELATED,ESTABLISHED,DNAT -j ACCEPT",
-                "DOCKER-USER 3 -i waggle_gwbridge -j DOCKER-ISOLATION-STAGE-1",
-                "DOCKER-USER 4 -o waggle_gwbridge -j DOCKER-ISOLATION-STAGE-1",
-                "DOCKER-USER 5 -i waggle_gwbridge -j DOCKER-ISOLATION-STAGE-2",
-                "DOCKER-USER 6 -i waggle_gwbridge -j DOCKER",
-                "DOCKER-USER 7 -i waggle_gwbridge -j ACCEPT",
-                "DOCKER-USER 8 -o waggle_gwbridge -j ACCEPT",
-            ]
+                "DOCKER-ISOLATION-STAGE-1 1 -i waggle_gwbridge -m conntrack ! --ctstate RELATED,ESTABLISHED,DNAT -j DOCKER-ISOLATION-STAGE-2",
+                "FORWARD 2 \(Self.jumps[0])", "FORWARD 3 \(Self.jumps[1])",
+                "FORWARD 4 -i waggle_gwbridge -j ACCEPT", "FORWARD 5 -o waggle_gwbridge -j ACCEPT",
+            ] + earlier.reversed().map { "DOCKER-USER without \($0)" }
         )
+    }
+
+    @Test("whatever other programs do to FORWARD, no step accepts before the administrator's rules")
+    func order() throws {
+        let (accept, admin) = ("-o waggle_gwbridge -j ACCEPT", "-s 192.0.2.9/32 -j DROP")
+        let docker = ["-j DOCKER-USER", "-j DOCKER-ISOLATION-STAGE-1", "-o docker0 -j DOCKER"]
+        for seed: UInt64 in Seeds.of(1...200, atLeast: 30) {
+            var dice = SeededGenerator(seed: seed)
+            var view = KernelView(forwardFilter: ForwardFilter(listing: Self.docker))
+            for _ in 0..<20 {
+                var rules = try #require(view.forwardFilter?.rules[.forward])
+                switch dice.below(6) {
+                case 0: rules = []
+                case 1: rules = docker + rules.filter { !docker.contains($0) }
+                case 2: rules.removeAll { $0 == docker[0] }
+                case 3: rules.append("-j ufw-before-forward")
+                default: rules.insert(admin, at: Int(dice.below(UInt32(rules.count + 1))))
+                }
+                view.forwardFilter?.rules[.forward] = rules
+                for operation in OverlayPlan(from: view, to: Self.member).steps.flatMap(
+                    \.operations
+                ) {
+                    view.apply(operation)
+                    rules = try #require(view.forwardFilter?.rules[.forward])
+                    let first = rules.firstIndex(of: accept)
+                    #expect(first.map { rules[..<$0].contains(Self.jumps[1]) } != false, "\(seed)")
+                }
+                #expect(OverlayPlan(from: view, to: Self.member).steps == [], "\(seed)")
+                guard let theirs = rules.firstIndex(of: docker[2]) else { continue }
+                let ours = try #require(rules.firstIndex(of: accept))
+                let before = [theirs, ours].map { place in
+                    rules[..<place].filter { !$0.contains("waggle") && !$0.contains("DOCKER") }
+                }
+                #expect(before[0] == before[1], "\(seed): \(rules)")
+            }
+        }
+    }
+
+    @Test(
+        "a rate limit sees each connection once, and a limit of log lines does not count as one",
+        arguments: [("-m recent --set", 2), ("-m limit --limit 3/min -j LOG", 4)]
+    )
+    func limits(rule: String, count: Int) {
+        let listing = Self.docker + "\n-N mine\n-A DOCKER-USER -j mine\n-A mine \(rule)"
+        var view = KernelView(forwardFilter: ForwardFilter(listing: listing))
+        #expect(Self.changes(&view).count { $0.hasPrefix("FORWARD") } == count)
+    }
+
+    @Test(
+        "a rule for Docker's gateway bridge is a problem until Waggle's has the same",
+        arguments: [
+            ("-i eth0 -o docker_gwbridge -j DROP", "-i eth0 -o waggle_gwbridge -j DROP"),
+            ("! -i docker+ -j DROP", "! -i waggle+ -j DROP"),
+            ("-d 172.30.0.2/32 -j DROP", "-d 172.18.0.0/16 -j DROP"),
+        ]
+    )
+    func otherBridge(rule: String, twin: String) {
+        func problems(_ rules: [String]) -> [String] {
+            let listing = Self.docker + rules.map { "\n-A DOCKER-USER \($0)" }.joined()
+            let filter = ForwardFilter(listing: listing, dockerSubnet: CIDR("172.30.0.0/16"))
+            return OverlayPlan(from: KernelView(forwardFilter: filter), to: Self.member).problems
+                .map { "\($0)" }
+        }
+        #expect(problems([rule]).first?.contains("\"DOCKER-USER \(rule)\" only matches") == true)
+        #expect(problems([rule, twin, "-d 172.16.0.0/12 -j DROP", "-o docker0 -j DROP"]) == [])
     }
 
     @Test(
@@ -64,7 +138,7 @@ struct HostTests {
         arguments: [
             ("-P FORWARD DROP\n-A FORWARD -j ufw-before-forward", true),
             ("-P FORWARD ACCEPT\n-A FORWARD -j REJECT --reject-with icmp-host-prohibited", true),
-            ("-P FORWARD DROP\n-N DOCKER-USER", true), ("-P FORWARD ACCEPT", false),
+            ("-P FORWARD ACCEPT", false),
         ]
     )
     func forward(listing: String, isDropping: Bool) {
@@ -75,11 +149,12 @@ struct HostTests {
         #expect(Self.changes(&view) == (isDropping ? rules : []))
     }
 
-    @Test("rules move out of FORWARD when dockerd starts")
+    @Test("the administrator's chain holds before dockerd has started")
     func lateDocker() {
-        let listing = Self.docker + "\n-A FORWARD -i waggle_gwbridge -j ACCEPT"
-        var view = KernelView(forwardFilter: ForwardFilter(listing: listing))
-        #expect(Self.changes(&view).first == "FORWARD without -i waggle_gwbridge -j ACCEPT")
+        var view = KernelView(
+            forwardFilter: ForwardFilter(listing: "-P FORWARD ACCEPT\n-N DOCKER-USER")
+        )
+        #expect(Self.changes(&view).contains("FORWARD 2 \(Self.jumps[1])"))
     }
 
     @Test(

@@ -105,9 +105,9 @@ struct ModelKernel: Equatable {
             }
         case 2 where end.place == .node:
             rules = rules.mapValues { _ in .other }
-            if let count = forwardFilter?.rules[.dockerUser]?.count, count > 2 {
-                forwardFilter?.rules[.dockerUser]?.remove(
-                    at: Int(generator.below(UInt32(count - 2))) + 1
+            if let count = forwardFilter?.rules[.forward]?.count, count > 1 {
+                forwardFilter?.rules[.forward]?.remove(
+                    at: Int(generator.below(UInt32(count - 1))) + 1
                 )
             }
         case 3: try? change(end) { $0.isIsolated = $0.bridge != nil }

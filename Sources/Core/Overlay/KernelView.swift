@@ -49,8 +49,8 @@ package struct KernelView: Hashable, Sendable {
 
     /// Whether rules that the node had in an earlier view are missing or changed.
     package func hasLostRules(of earlier: KernelView) -> Bool {
-        let count = earlier.forwardFilter?.present.count ?? 0
-        return forwardFilter?.present.count ?? count < count
+        let count = earlier.forwardFilter?.present(in: .forward).count ?? 0
+        return forwardFilter?.present(in: .forward).count ?? count < count
             || NodeRules.Table.allCases.contains { table in
                 guard case .loaded? = earlier.rules[table] else { return false }
                 return rules[table] != earlier.rules[table]

@@ -43,10 +43,12 @@ package struct OverlayPlan: Sendable {
         self.view = view
         self.tables = tables
         layout = OverlayLayout(tables, view)
-        let unread = tables.gateway == nil ? nil : view.forwardFilterProblem
+        let firewall = tables.gateway.flatMap {
+            view.forwardFilterProblem ?? view.forwardFilter?.problem(of: $0)
+        }
         let hasNoKey = tables.encryption == nil && layout.networks.contains(where: \.isEncrypted)
         problems =
-            layout.problems + [unread].compactMap { $0 }.map { OverlayProblem(.firewall, $0) }
+            layout.problems + [firewall].compactMap { $0 }.map { OverlayProblem(.firewall, $0) }
             + (hasNoKey ? [OverlayProblem(.encryption, "install wireguard-tools")] : [])
         // A connection that is sent to a removed interface would hang.
         let movesPortsFirst = hasPortsOfLeftovers

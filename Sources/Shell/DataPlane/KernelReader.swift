@@ -36,7 +36,8 @@ struct KernelReader: Sendable {
             view.isFilteringBridges = try inside(.node) {
                 KernelSetting.read("bridge/bridge-nf-call-iptables") == "1"
             }
-            try readForwardFilter(into: &view)
+            let docker = interfaces.devices["docker_gwbridge"]?.addresses.first?.subnet
+            try readForwardFilter(into: &view, dockerSubnet: docker)
         } catch {
             throw OverlayProblem(.node, error.description)
         }
@@ -76,10 +77,11 @@ struct KernelReader: Sendable {
         }
     }
 
-    private func readForwardFilter(into view: inout KernelView) throws(Fault) {
+    private func readForwardFilter(into view: inout KernelView, dockerSubnet: CIDR?) throws(Fault) {
         let program = HelperProgram.iptables("-S")
         switch try run(program, in: .node) {
-        case .success(let listing): view.forwardFilter = ForwardFilter(listing: listing)
+        case .success(let listing):
+            view.forwardFilter = ForwardFilter(listing: listing, dockerSubnet: dockerSubnet)
         // Without the program, no other one filters by it.
         case .failure(let failure) where failure.isMissing: break
         case .failure(let failure):

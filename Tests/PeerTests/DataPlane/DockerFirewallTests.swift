@@ -76,7 +76,7 @@ struct DockerFirewallTests {
                 try await Self.expectIsolation(spaces)
 
                 // As after a restart of the firewall.
-                _ = try await node.run("iptables -F DOCKER-USER")
+                _ = try await node.run("iptables -F FORWARD")
                 #expect(try await !NodeSpaces.answers(box, "192.0.2.2"))
                 #expect(await plane.repair() == [])
                 #expect(try await NodeSpaces.reaches(box, "192.0.2.2"))
@@ -90,6 +90,7 @@ struct DockerFirewallTests {
                 try await plane.removeAll()
                 let rules = try await Self.chain(node, "DOCKER-USER")
                 #expect(rules == ["-N DOCKER-USER", "-A DOCKER-USER -j RETURN"])
+                #expect(try await !node.run("iptables -S").text.contains("waggle"))
             }
         }
     }
