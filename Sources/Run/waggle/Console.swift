@@ -1,18 +1,37 @@
+import Base
 import FoundationEssentials
 import LinuxSystem
 
 /// Standard streams and environment of a command.
 enum Console {
-    /// Writes a result to stdout.
+    /// Writes a result for people to stdout; no text in it can control the terminal.
     static func write(_ text: String) {
-        print(text)
+        print(text.printable(keepsLayout: true))
+    }
+
+    /// Like `write`, without waiting for more output.
+    static func tell(_ line: String) {
+        StandardStream.output.write(line.printable(keepsLayout: true) + "\n")
+    }
+
+    /// Replaces what the terminal shows.
+    static func redraw(_ text: String) {
+        let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
+            .map { String($0).printable() + "\u{1b}[K" }
+        // Moves the cursor home, clears the rest of each line, then clears the screen below.
+        print("\u{1b}[H" + lines.joined(separator: "\n") + "\u{1b}[J")
+    }
+
+    /// Writes a document for programs to stdout, with its exact texts.
+    static func write(json: String) {
+        print(json)
     }
 
     /// Writes an error to stderr.
     ///
     /// Ignores write errors: the exit status still reports the failure.
     static func complain(_ line: String) {
-        StandardStream.error.write(line + "\n")
+        StandardStream.error.write(line.printable(keepsLayout: true) + "\n")
     }
 
     static var environment: [String: String] { ProcessInfo.processInfo.environment }

@@ -71,7 +71,7 @@ struct LocalAPI {
         human: (JSONValue) -> String
     ) throws {
         if asJSON {
-            Console.write(String(decoding: response.body, as: UTF8.self).trimmingLineEnds)
+            Console.write(json: String(decoding: response.body, as: UTF8.self).trimmingLineEnds)
             return
         }
         let limits = JSONLimits(

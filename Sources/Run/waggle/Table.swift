@@ -1,3 +1,4 @@
+import Base
 package import JSONWire
 
 /// A text table.
@@ -14,7 +15,7 @@ package struct Table {
     /// Adds a row with one cell for each column.
     package mutating func add(_ cells: [String]) {
         precondition(cells.count == header.count, "\(cells.count) cells, \(header.count) columns")
-        rows.append(cells.map { Self.printable($0) })
+        rows.append(cells.map { $0.printable() })
     }
 
     /// The lines, without a newline after the last.
@@ -38,7 +39,7 @@ package struct Table {
         case nil, .null?: return "-"
         case .bool(let truth)?: return truth ? "yes" : "no"
         case .number(let number)?: return number.text
-        case .string(let text)?: return text.isEmpty ? "-" : text
+        case .string(let text)?: return text.isEmpty ? "-" : text.printable()
         case .array(let elements)?:
             return elements.isEmpty ? "-" : elements.map { cell($0) }.joined(separator: ",")
         case .object?: return cell(value?["address"])
@@ -54,15 +55,6 @@ package struct Table {
         case ..<172_800: return "\(seconds / 3600)h"
         default: return "\(seconds / 86_400)d"
         }
-    }
-
-    /// Replaces control characters, which could control the terminal.
-    static func printable(_ text: String) -> String {
-        String(
-            String.UnicodeScalarView(
-                text.unicodeScalars.map { $0.value < 0x20 || $0.value == 0x7f ? "?" : $0 }
-            )
-        )
     }
 }
 

@@ -37,14 +37,8 @@ struct TopCommand: AsyncParsableCommand {
             let response = try await daemon.send("GET", ["top"])
             try daemon.print(response, asJSON: false) { document in
                 defer { last = document }
-                // Moves the cursor home, clears the rest of each line, then clears the screen
-                // below.
-                let lines = Views.top(document, since: last).split(
-                    separator: "\n",
-                    omittingEmptySubsequences: false
-                )
-                return "\u{1b}[H" + lines.map { "\($0)\u{1b}[K" }.joined(separator: "\n")
-                    + "\u{1b}[J"
+                Console.redraw(Views.top(document, since: last))
+                return ""
             }
             try await Task.sleep(for: .seconds(interval))
         }

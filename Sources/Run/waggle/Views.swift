@@ -1,3 +1,4 @@
+import Base
 package import JSONWire
 
 /// Formats the daemon's documents.
@@ -141,7 +142,7 @@ package enum Views {
         }
         if let engine = document["engine"], let socket = engine["socket"]?.stringValue {
             let state = engine["problem"]?.stringValue ?? "version \(Table.cell(engine["version"]))"
-            lines.append(("engine", "\(socket), \(Table.printable(state))"))
+            lines.append(("engine", "\(socket), \(state.printable())"))
         }
         return lines
     }
@@ -157,14 +158,14 @@ package enum Views {
             let effect =
                 services.isEmpty
                 ? "" : " (affects \(services.prefix(5).joined(separator: ", "))\(more))"
-            return Table.printable("\(node): \(problem)\(effect). Fix: \(fix)")
+            return "\(node): \(problem)\(effect). Fix: \(fix)".printable()
         }
         let nodes = document["nodes"]?.arrayValue ?? []
         let place =
-            nodes.count == 1 ? Table.printable(Table.cell(nodes[0])) : "\(nodes.count) nodes"
+            nodes.count == 1 ? Table.cell(nodes[0]) : "\(nodes.count) nodes"
         let unchecked = (document["unchecked"]?.arrayValue ?? []).map { check in
             let words = ["node", "what", "why"].map { Table.cell(check[$0]) }
-            return Table.printable("\(words[0]): could not check \(words[1]): \(words[2]).")
+            return "\(words[0]): could not check \(words[1]): \(words[2]).".printable()
         }
         let verdict = "No faults on \(place)\(unchecked.isEmpty ? "" : ", as far as checked")."
         return ((lines.isEmpty ? [verdict] : lines) + unchecked).joined(separator: "\n")

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Base
 import HTTPAPI
 import HTTPClient
 import JSONWire
@@ -58,9 +59,9 @@ struct VolumeCommand: AsyncParsableCommand {
             )
             let accepted = try JSONValue(parsing: reply.body)["accepted"]?.arrayValue ?? []
             for problem in accepted {
-                Console.write("accepted: \(Table.printable(Table.cell(problem)))")
+                Console.write("accepted: \(Table.cell(problem))")
             }
-            Console.write("\(Table.printable(task)) goes on with the volumes that it has now")
+            Console.write("\(task.printable()) goes on with the volumes that it has now")
         }
     }
 
@@ -151,10 +152,10 @@ struct VolumeCommand: AsyncParsableCommand {
 
         private func show(_ line: JSONValue) throws {
             if let error = line["error"]?.stringValue {
-                throw CommandFailure(.failed, what: "volume move", why: Table.printable(error))
+                throw CommandFailure(.failed, what: "volume move", why: error.printable())
             }
             // Not buffered, so that a pipe or a file shows the progress too.
-            StandardStream.output.write(Table.printable(Table.cell(line["status"])) + "\n")
+            Console.tell(Table.cell(line["status"]))
         }
     }
 }

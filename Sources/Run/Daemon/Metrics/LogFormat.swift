@@ -26,7 +26,9 @@ struct LineLogHandler: LogHandler {
             let pairs = details.map { " \($0.key)=\(Self.quoted("\($0.value)"))" }.joined()
             let now = JSONValue.time(nanoseconds: Clock.unixSeconds() * 1_000_000_000)
             let time = Self.isFile ? " time=\(now.stringValue ?? "")" : ""
-            StandardStream.error.write("\(event.level) \(event.message)\(pairs)\(time)\n")
+            StandardStream.error.write(
+                "\(event.level) \(event.message)\(pairs)\(time)".printable() + "\n"
+            )
         case .json:
             var line: JSONValue = [
                 "time": .integer(Clock.unixSeconds()), "level": .string(event.level.rawValue),

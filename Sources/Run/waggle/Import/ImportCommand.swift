@@ -1,4 +1,5 @@
 import ArgumentParser
+import Base
 import HTTPAPI
 import JSONWire
 
@@ -55,7 +56,7 @@ struct ImportCommand: ParsableCommand {
             try target.write(saved)
             for consequence in consequences {
                 Console.complain(
-                    consequence.name == nil ? Table.printable(consequence.text) : consequence.line
+                    consequence.name == nil ? consequence.text.printable() : consequence.line
                 )
             }
             if await old.isWaggle { return Console.write("\(file): \(saved.counts)") }

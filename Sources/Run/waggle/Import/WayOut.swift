@@ -1,3 +1,4 @@
+import Base
 import JSONWire
 
 /// `waggle import create` at a manager of Docker's swarm.
@@ -25,7 +26,7 @@ struct WayOut {
             return network
         }
         for note in wanted.notes + differences(of: existing, from: wanted) {
-            Console.complain(Table.printable(note))
+            Console.complain(note.printable())
         }
         try await labelNodes()
         return try await SwarmCreation(wanted, secrets: secrets, at: api).create()
@@ -41,7 +42,7 @@ struct WayOut {
                 }), var spec = node["Spec"]
             else {
                 Console.complain(
-                    "node \(Table.printable(Table.cell(old["Hostname"]))): has not joined; run the command again then, for its labels"
+                    "node \(Table.cell(old["Hostname"])): has not joined; run the command again then, for its labels"
                 )
                 continue
             }

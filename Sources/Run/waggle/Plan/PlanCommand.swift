@@ -55,7 +55,11 @@ struct PlanCommand: AsyncParsableCommand {
         let limits = JSONLimits(bytesMax: response.body.count, depthMax: 32, valueCountMax: .max)
         let report = try JSONValue(parsing: response.body, limits: limits)
         if failure == nil || report["changes"] == true || report["refused"] != [] {
-            Console.write(json.json ? "\(report)" : PlanView(report).text)
+            if json.json {
+                Console.write(json: "\(report)")
+            } else {
+                Console.write(PlanView(report).text)
+            }
         }
         if let failure { throw failure }
         if report["changes"] == true { throw HasChanges() }

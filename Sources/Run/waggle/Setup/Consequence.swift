@@ -1,3 +1,5 @@
+import Base
+
 /// Something that a move would stop, change or lose.
 struct Consequence: Hashable, Sendable {
     /// The word for `--accept`; nil for a note, which needs none.
@@ -8,7 +10,7 @@ struct Consequence: Hashable, Sendable {
     static func loss(_ name: String, _ text: String) -> Self { Self(name: name, text: text) }
 
     var line: String {
-        Table.printable(name.map { "Loss: \(text) (--accept \($0))" } ?? "Note: \(text)")
+        (name.map { "Loss: \(text) (--accept \($0))" } ?? "Note: \(text)").printable()
     }
 }
 
@@ -21,8 +23,8 @@ extension [Consequence] {
             separator: " "
         )
         throw SetupPlan.failure(
-            Table.printable(first.text) + (open.count > 1 ? ", and \(open.count - 1) more" : ""),
-            "mend that, or go on with \(Table.printable(flags))"
+            first.text.printable() + (open.count > 1 ? ", and \(open.count - 1) more" : ""),
+            "mend that, or go on with \(flags.printable())"
         )
     }
 }

@@ -1,3 +1,4 @@
+import Base
 import HTTPAPI
 import LinuxSystem
 import Node
@@ -65,7 +66,7 @@ final class CutOverDriver: Sendable {
                 }
             case .ask(let report):
                 group.addTask { self.loop.post(await self.ask(report, isNewSwarmUp)) }
-            case .say(let words): SetupCommand.say(Table.printable(words))
+            case .say(let words): SetupCommand.say(words.printable())
             case .exit(let why):
                 failure = why
                 return false
@@ -75,7 +76,7 @@ final class CutOverDriver: Sendable {
         watching.cancel()
         server?.stop()
         await serving.value
-        if let failure { throw SetupPlan.failure(Table.printable(failure)) }
+        if let failure { throw SetupPlan.failure(failure.printable()) }
     }
 
     private func listen() async throws -> APIServer {
@@ -122,7 +123,7 @@ func awaitNothingMissing(seconds: Int, _ missing: () async throws -> String?) as
         guard let why else { return }
         guard .now < limit else { throw SetupPlan.failure(why) }
         if quiet < .now {
-            SetupCommand.say("Still waiting: \(Table.printable(why)).")
+            SetupCommand.say("Still waiting: \(why.printable()).")
             quiet += .seconds(30)
         }
         // Docker's API has no events for tasks, and none while dockerd starts.

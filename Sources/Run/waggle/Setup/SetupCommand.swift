@@ -304,5 +304,5 @@ struct SetupCommand: AsyncParsableCommand {
     }
 
     /// Unbuffered, so that the plan shows before the steps run.
-    static func say(_ line: String) { StandardStream.output.write(line + "\n") }
+    static func say(_ line: String) { Console.tell(line) }
 }
