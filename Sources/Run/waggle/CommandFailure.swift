@@ -59,7 +59,7 @@ package struct CommandFailure: Error, Hashable, Sendable {
             let field = FieldError(path: Self.flag(error.path, in: words), error.problem)
             self.init(.usage, what: what, why: "\(field)")
         case let error as APIClientError:
-            let (status, advice) = Self.reading(error)
+            let (status, advice) = Self.reading(error, in: words)
             self.init(status, what: what, why: "\(error)", advice: advice)
         default:
             let message = Self.oneLine(parserMessage(error))
@@ -99,9 +99,16 @@ package struct CommandFailure: Error, Hashable, Sendable {
         return flag
     }
 
-    private static func reading(_ error: APIClientError) -> (CommandStatus, advice: String) {
+    private static func reading(
+        _ error: APIClientError,
+        in words: [String]
+    ) -> (CommandStatus, advice: String) {
         switch error {
         case .unreachable(_, .denied): (.unreachable, "run as root or join the socket's group")
+        case .unreachable where words == ["import", "save"]:
+            (.unreachable, "start that swarm's daemon or specify its socket with --from")
+        case .unreachable where words.first == "setup":
+            (.unreachable, "see 'systemctl status docker waggle'")
         case .unreachable:
             (.unreachable, "start it with 'waggle daemon' or specify its socket with --socket")
         case .broken, .timeout, .tooLarge: (.failed, "see the daemon's log")
