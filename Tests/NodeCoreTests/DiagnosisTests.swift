@@ -97,6 +97,10 @@ struct DiagnosisTests {
             $0 = broken;
             $0.machine.known = [NodeProblem(.addresses, "it no longer has 192.0.2.1").finding]
         }
+        var full = broken
+        let problem = NodeProblem(fullNetwork: "network shop has 3 free addresses")
+        (full.machine.known, full.machine.lacksAddress) = ([problem.finding], problem.isLostAddress)
+        #expect(full.lines.count == broken.lines.count + 1, "a full network skips no probe")
         for second in [Swarm(), broken] {
             var swarm = broken
             for place in 0..<3 { swarm.nodes[place].confirm(by: second.nodes[place]) }

@@ -87,6 +87,7 @@ struct SwarmNodesTests {
                     == true
             }
             #expect(isTold)
+            #expect(await eventually { third.node.complaints.contains("stops all of its tasks") })
             for node in [third, second] {
                 let identity = try await node.done("info --format {{.Swarm.NodeID}}")
                 try await node.done("swarm leave --force")

@@ -268,6 +268,9 @@ package struct ActiveNode: ~Copyable {
         case .removed(let reason):
             orders.removal =
                 "\(reason); run \"docker swarm leave --force\" here, then it can join again"
+            outputs.append(
+                .log(NodeLog(.warning, "this node stops all of its tasks", why: orders.removal))
+            )
             var nothing = AssignmentChange()
             nothing.isComplete = true
             assign(nothing, at: now)

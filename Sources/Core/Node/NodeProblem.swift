@@ -13,8 +13,18 @@ package struct NodeProblem: Hashable, Sendable {
     /// What managers learn of it.
     package private(set) var entry: ProblemList.Entry
 
+    /// Whether it means that the node itself lacks an address, so that its probes prove nothing.
+    package private(set) var isLostAddress: Bool
+
+    /// The warning about a network that runs out of addresses.
+    package init(fullNetwork text: String) {
+        self.init(.addresses, text)
+        isLostAddress = false
+    }
+
     package init(_ check: Finding.Check, _ text: String, port: UInt16 = 0, task: TaskID? = nil) {
         self.check = check
+        isLostAddress = check == .addresses
         entry = ProblemList.Entry(text)
         (entry.port, entry.task) = (UInt32(port), task)
     }

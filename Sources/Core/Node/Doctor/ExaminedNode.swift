@@ -28,7 +28,7 @@ package struct ExaminedNode: Sendable {
     /// Why a failed probe from it or to it would prove nothing; nil if it is up, ready and at its address.
     var obstacle: String? {
         guard let examination else { return "it has not answered" }
-        if machine.known.contains(where: { $0.check == .addresses }) {
+        if machine.lacksAddress ?? machine.known.contains(where: { $0.check == .addresses }) {
             return "it does not have its address"
         }
         guard let standing = examination.standing else { return "it runs an older Waggle" }

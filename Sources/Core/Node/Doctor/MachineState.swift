@@ -61,6 +61,8 @@ package struct MachineState: Hashable, Sendable, Codable {
     package var tables: [Usage] = []
     /// What the daemon has noticed by itself.
     package var known: [Finding] = []
+    /// Whether the node has lost an address that it advertises; nil from earlier versions.
+    package var lacksAddress: Bool?
 
     package init() {}
 

@@ -23,7 +23,7 @@ extension SwarmService {
             all += state.buildProblems.prefix(100).map { NodeProblem(.images, $0) }
             all += state.volumeProblems.prefix(100).map { NodeProblem(.volumes, $0.text) }
             all += NetworkRoom.all(in: state).compactMap(\.warning).prefix(20).map {
-                NodeProblem(.addresses, $0)
+                NodeProblem(fullNetwork: $0)
             }
         }
         return all

@@ -62,6 +62,7 @@ struct NodeExaminer: Sendable {
             + (hasTools ? [] : [.subnets, .firewall]) + [.kernel]
         let problems = await swarm.problems(of: swarm.node(), isThorough: true)
         machine.known += problems.filter { !explained.contains($0.check) }.map(\.finding)
+        machine.lacksAddress = problems.contains(where: \.isLostAddress)
         let plugins =
             swarm.manager == nil ? nil : swarm.running.agent?.engine?.settings.authorizationPlugins
         machine.known += (plugins ?? []).map {
