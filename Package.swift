@@ -267,7 +267,7 @@ let package = Package(
             dependencies: [
                 "Agent", "Base", "DataPlane", "DockerWire", "Gate", "JSONWire", "LinuxSystem",
                 "Manager", "Names", "Node", "NodeStore", "Overlay", "SwarmCore", "Transfers",
-                "Waiting", logging,
+                "Waiting", deque, logging,
             ],
             path: "Sources/Run/Tasks",
             swiftSettings: house

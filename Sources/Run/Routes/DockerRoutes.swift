@@ -89,14 +89,16 @@ package struct DockerRoutes: Sendable {
             }
             return SwarmLogs(swarm: swarm, manager: manager, request: request).answer
         case .events(let wanted):
-            let all: [(any EventSource)?] = [manager?.events, swarm.running.networkEvents]
+            let sources = [manager?.events.log, swarm.running.networkEvents?.log].compactMap {
+                $0.map { EventLog.Reader($0, hasHistory: wanted.since != nil) }
+            }
             var begin: (@Sendable () async throws -> HTTPCall)?
             if let engine = try? await swarm.engine.proxy(within: .seconds(3)) {
                 begin = { try await engine.begin(request.withoutAccept) }
             }
             if manager == nil, begin == nil { return await pass(request, input) }
             return SwarmEvents(
-                sources: all.compactMap { $0 },
+                sources: sources,
                 containers: { [swarm] in swarm.containers },
                 request: wanted,
                 format: EventFormat(accept: request.http.header("Accept"), docker.version),

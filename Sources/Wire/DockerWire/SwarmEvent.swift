@@ -1,3 +1,4 @@
+import Base
 import JSONWire
 package import SwarmCore
 
@@ -6,6 +7,9 @@ package struct SwarmEvent: Sendable {
     enum Action: String {
         case create, update, remove, connect, disconnect
     }
+
+    /// Thousands of events may wait for a reader, and some names have no limit.
+    private static let textBytesMax = 512
 
     /// Such as `service`.
     let kind: String
@@ -58,7 +62,7 @@ package struct SwarmEvent: Sendable {
         action = old == nil ? .create : new == nil ? .remove : .update
         self.kind = kind
         id = object.eventID
-        name = object.eventName
+        name = object.eventName.clipped(to: Self.textBytesMax)
         self.time = new.map { calendar.date(at: $0.meta.updatedAt) } ?? time
         guard let old, let new else {
             differences = []
@@ -67,7 +71,12 @@ package struct SwarmEvent: Sendable {
         let before = Dictionary(uniqueKeysWithValues: old.eventDetails)
         differences = new.eventDetails.compactMap { name, value in
             let earlier = before[name] ?? ""
-            return earlier == value ? nil : (name, earlier, value)
+            return earlier == value
+                ? nil
+                : (
+                    name, earlier.clipped(to: Self.textBytesMax),
+                    value.clipped(to: Self.textBytesMax)
+                )
         }
     }
 

@@ -35,7 +35,9 @@ package struct ClusterClock: Sendable {
     }
 
     func moment(of time: Timestamp) -> Moment {
-        let ahead = UInt64(max(0, time.nanoseconds - self.time.nanoseconds))
+        // The difference of two times fits only without a sign.
+        let ahead =
+            time > self.time ? UInt64(bitPattern: time.nanoseconds &- self.time.nanoseconds) : 0
         let (sum, overflow) = moment.nanoseconds.addingReportingOverflow(ahead)
         return overflow ? .distantFuture : Moment(nanoseconds: sum)
     }

@@ -135,10 +135,10 @@ package struct Leader: ~Copyable, Engine {
         case .calendar(let date) where state.rulesVersion >= .calendar:
             calendar.note(date, at: clock.time(at: now))
         case .calendar(let time):
-            let ahead = time.nanoseconds - clock.time(at: now).nanoseconds
-            if ahead <= 0 { return }
+            let ahead = time.duration(since: clock.time(at: now))
+            if ahead <= .zero { return }
             clock.note(time, at: now)
-            keyRotation.begin = keyRotation.begin.advanced(by: .nanoseconds(ahead))
+            keyRotation.begin = keyRotation.begin.advanced(by: ahead)
         }
         turn(at: now)
     }

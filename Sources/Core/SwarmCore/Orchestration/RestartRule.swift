@@ -103,6 +103,6 @@ struct RestartRule: Sendable {
         guard let start = task.value.times.first(where: { $0.state == .running })?.time,
             let end = task.value.times.last?.time, end > start
         else { return .zero }
-        return .nanoseconds(end.nanoseconds - start.nanoseconds)
+        return end.duration(since: start)
     }
 }

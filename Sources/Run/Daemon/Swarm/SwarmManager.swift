@@ -1,3 +1,4 @@
+import Tasks
 import Transfers
 import Base
 import ClusterPort
@@ -349,7 +350,7 @@ final class SwarmManager: Sendable {
         port.stop()
         late.set(nil)
         board.close()
-        events.count.close()
+        events.log.close()
     }
 }
 

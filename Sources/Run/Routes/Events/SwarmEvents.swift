@@ -10,7 +10,7 @@ import Waiting
 
 /// The events of the swarm and of this node's container engine, as one stream.
 struct SwarmEvents: Sendable {
-    let sources: [any EventSource]
+    let sources: [EventLog.Reader]
     /// What the node knows of its containers at the moment.
     let containers: @Sendable () -> LocalContainers
     let request: EventRequest
@@ -56,37 +56,37 @@ struct SwarmEvents: Sendable {
         }
     }
 
-    private func write(_ history: any EventSource, to output: APIOutput) async throws {
-        let first = request.since == nil ? history.count.value : 0
-        let next = try await write(history, after: first, to: output)
-        let left = request.until.map { $0.nanoseconds - Timestamp.now.nanoseconds } ?? .max
-        if left <= 0 { return }
+    /// Throws: `EventLog.Gap`, which closes the connection, if the client has fallen too far behind.
+    private func write(_ reader: EventLog.Reader, to output: APIOutput) async throws {
+        try await catchUp(reader, to: output)
+        let left = request.until?.duration(since: .now) ?? .nanoseconds(Int64.max)
+        if left <= .zero { return }
         try await withThrowingTaskGroup(of: Void.self) { group in
+            let (ticks, tick) = AsyncStream.makeStream(
+                of: Void.self,
+                bufferingPolicy: .bufferingNewest(1)
+            )
             group.addTask {
-                var seen = next
-                for await _ in history.count.values() {
-                    seen = try await write(history, after: seen, to: output)
-                }
+                for await _ in reader.news.values() { tick.yield() }
+                tick.finish()
             }
-            // The client asked for the events until then.
-            group.addTask { try await Task.sleep(for: .nanoseconds(left)) }
-            try await group.next()
-            group.cancelAll()
+            group.addTask {
+                // The client asked for the events until then.
+                try? await Task.sleep(for: left)
+                tick.finish()
+            }
+            defer { group.cancelAll() }
+            // The end interrupts no write, so a slow client gets all events up to it.
+            for await _ in ticks { try await catchUp(reader, to: output) }
+            try await catchUp(reader, to: output)
         }
     }
 
-    /// Returns the number of events so far.
-    private func write(
-        _ history: any EventSource,
-        after seen: Int,
-        to output: APIOutput
-    ) async throws -> Int {
-        let (events, count) = history.events(after: seen)
-        for event in events {
-            if let line = request.line(for: event) {
-                try await output.write(format.separator + line)
-            }
+    private func catchUp(_ reader: EventLog.Reader, to output: APIOutput) async throws {
+        while case let events = try reader.next(), !events.isEmpty {
+            try await output.write(
+                events.compactMap(request.line).flatMap { format.separator + $0 }
+            )
         }
-        return count
     }
 }
