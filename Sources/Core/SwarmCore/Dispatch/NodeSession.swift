@@ -286,7 +286,14 @@ package struct NodeSession: ~Copyable, Engine {
 
     private mutating func take(_ welcome: Welcome, at now: Moment) {
         if welcome.wantsRenewal { return renew(at: now) }
-        period = max(welcome.period, .milliseconds(100))
+        // A leader of an earlier version passes on any period.
+        let new = max(welcome.period, .milliseconds(100))
+        if case .open = phase, new != period, beat == nil {
+            // The leader's limits follow the old period until the next beat.
+            beat = now
+            put(.send(.beat))
+        }
+        period = new
         put(.welcome(welcome))
         search.welcome(welcome.managers.map(\.address))
         guard case .greeting = phase else { return }

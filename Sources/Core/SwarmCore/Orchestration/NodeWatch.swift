@@ -8,6 +8,8 @@ import Base
 /// each node twice the usual time. If the leader itself was suspended, all limits start again.
 struct NodeWatch: Sendable {
     static let periodDefault = Duration.seconds(5)
+    /// With less, a busy node would be down; Docker adds as much to each period.
+    private static let periodMin = Duration.milliseconds(500)
     /// Periods without a heartbeat after which a node is down.
     static let periodsMax = 3
     /// Milliseconds in which a node may open a new connection after its last one ended.
@@ -71,10 +73,10 @@ struct NodeWatch: Sendable {
         departures.insert(id)
     }
 
-    /// The time between two heartbeats of a node.
+    /// The time between two heartbeats of a node, which the leader tells it.
     static func period(_ state: ClusterState) -> Duration {
         let period = state.cluster?.value.spec.heartbeatPeriod ?? .zero
-        return period > .zero ? period : periodDefault
+        return period > .zero ? max(period, periodMin) : periodDefault
     }
 
     private static func grace(_ state: ClusterState) -> Duration { period(state) * periodsMax }
