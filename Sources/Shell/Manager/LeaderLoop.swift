@@ -55,9 +55,12 @@ struct LeaderLoop: ~Copyable {
         rest = []
         while true {
             while case .propose(let commands, let time)? = leader.next() {
+                // A command that the log would refuse must not hold up the others.
+                let limit = RaftRules().entryBytesMax
                 rest =
-                    CommandBatch(commands, at: time)
-                    .entries(bytesMax: RaftRules().entryBytesMax)[...]
+                    CommandBatch(commands, at: time).entries(bytesMax: limit)
+                    .filter { $0.count <= limit }[...]
+                if rest.isEmpty { leader.handle(.settled, at: Clock.now()) }
                 proposeNext()
             }
             clock.follow(leader.clock)

@@ -224,7 +224,7 @@ extension Dispatch {
             guard let task = state.find(report.task), task.value.node == node,
                 report.status.state >= task.value.observed
             else { return nil }
-            return .report(report.task, node, report.status.clipped(to: Rules.statusTextMax))
+            return .report(report.task, node, report.status.clipped)
         }
         if commands.isEmpty { return put(.send(id, .reported(number))) }
         queue.add(.report(node), commands, .reported(number), on: id)
@@ -261,21 +261,5 @@ extension ClusterState {
     /// The node that joined with the certificate request.
     fileprivate func node(requesting request: [UInt8]) -> Node? {
         nodes.first { $0.value.value.certificate.request == request }?.value.value
-    }
-}
-
-extension TaskStatus {
-    fileprivate func clipped(to bytes: Int) -> TaskStatus {
-        var new = self
-        new.message = message.clipped(to: bytes)
-        new.error = error.clipped(to: bytes)
-        new.container?.id = container?.id.clipped(to: bytes) ?? ""
-        return new
-    }
-}
-
-extension String {
-    fileprivate func clipped(to bytes: Int) -> String {
-        utf8.count <= bytes ? self : String(decoding: utf8.prefix(bytes), as: UTF8.self)
     }
 }

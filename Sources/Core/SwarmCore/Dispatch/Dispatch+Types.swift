@@ -110,8 +110,6 @@ extension Dispatch {
         static let reportsMax = 1_000
         /// Containers of a node on attachable networks.
         static let attachmentsMax = 1_000
-        /// Bytes of each text in a status, which the log keeps.
-        static let statusTextMax = 1_000
         /// Nodes that renew their certificates for a new root at the same time.
         static let renewalsMax = 32
         /// A node whose certificate has been expired while managers ran for longer has to join again.

@@ -29,6 +29,9 @@ struct ReportQueue {
         let limit: Moment
     }
 
+    /// Half of what a manager reads as one message.
+    private static let bytesMax = 512 << 10
+
     private var waiting = Deque<TaskID>()
     private var sent: Batch?
     private var number: UInt64 = 0
@@ -72,14 +75,18 @@ struct ReportQueue {
         }
         guard sent == nil, !waiting.isEmpty, notBefore <= now else { return nil }
         var reports: [TaskReport] = []
-        while reports.count < rules.reportsMax, let id = waiting.popFirst() {
-            runs[id]?.reporting.isWaiting = false
+        var bytes = 0
+        while reports.count < rules.reportsMax, let id = waiting.first {
             // Managers have no use for the status of a task that they deleted.
-            guard let run = runs[id], run.task != nil else { continue }
-            runs[id]?.reporting.isSent = true
-            reports.append(
-                TaskReport(task: id, status: run.status, since: run.reporting.since)
-            )
+            if let run = runs[id], run.task != nil {
+                let status = run.status.clipped
+                bytes += status.bytesMax
+                if bytes > Self.bytesMax, !reports.isEmpty { break }
+                runs[id]?.reporting.isSent = true
+                reports.append(TaskReport(task: id, status: status, since: run.reporting.since))
+            }
+            runs[id]?.reporting.isWaiting = false
+            waiting.removeFirst()
         }
         if reports.isEmpty { return nil }
         number += 1

@@ -163,7 +163,7 @@ final class SwarmManager: Sendable {
         ManagerPort.Hooks(
             propose: { commands, end in
                 guard let raft = raft.value else { return end(false) }
-                Task { end((try? await apply(commands, leadership, raft)) != nil) }
+                Task { end((try? await apply(inParts: commands[...], leadership, raft)) != nil) }
             },
             sign: { request, node, role, end in
                 guard let cluster = board.value.state.cluster?.value else {
@@ -286,6 +286,26 @@ final class SwarmManager: Sendable {
             try leadership.entry(for: bytes)
         }
         return try CommandResults(wireBytes: results)
+    }
+
+    /// Applies commands that do not depend on each other, in as many entries as they need.
+    private static func apply(
+        inParts commands: ArraySlice<Command>,
+        _ leadership: Leadership,
+        _ raft: RaftNode<ClusterMachine>
+    ) async throws {
+        do {
+            if commands.count <= CommandBatch.commandsMax {
+                _ = try await apply(Array(commands), leadership, raft)
+                return
+            }
+        } catch RaftNodeError.refused(.tooLarge) {
+            // Repeating it would hold up the reports of all nodes.
+            if commands.count == 1 { return }
+        }
+        let middle = commands.startIndex + commands.count / 2
+        try await apply(inParts: commands[..<middle], leadership, raft)
+        try await apply(inParts: commands[middle...], leadership, raft)
     }
 
     /// Returns the node's new identity after `renewCertificate`.
