@@ -49,6 +49,28 @@ struct AttachmentTests {
         #expect(AllocationAudit(of: reception.cluster.state).findings == [])
     }
 
+    @Test("a container beyond the limit is refused alone, and the session goes on")
+    func limit() throws {
+        var reception = try Reception()
+        let node = try reception.cluster.makeNode("a")
+        _ = try reception.cluster.makeNetwork("front") { $0.isAttachable = true }
+        try reception.cluster.allocate()
+        let link = try reception.begin(node)
+        let requests = (0...1_000).map {
+            AttachmentRequest(
+                task: TaskID("t\($0)") ?? .none,
+                container: "c\($0)",
+                network: "front"
+            )
+        }
+        try reception.say(.attach(requests), on: link)
+        try reception.settle()
+        #expect(reception.closed == [] && reception.cluster.state.allTasks.count == 1_000)
+        let refused = (reception.sent[link] ?? []).compactMap(\.assignment).flatMap(\.tasks)
+        #expect(Set(refused.map(\.id)) == [requests[1_000].task])
+        #expect(refused.first?.status.error.contains("which is the limit") == true)
+    }
+
     @Test("a request that cannot be granted comes back as a rejected task with the reason")
     func refused() throws {
         var reception = try Reception()

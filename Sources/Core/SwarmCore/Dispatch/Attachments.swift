@@ -17,6 +17,23 @@ package struct AttachmentRequest: Hashable, Sendable {
         self.network = network
         self.address = address
     }
+
+    /// As many requests as fit into one message, which is more than managers grant.
+    ///
+    /// Those of `earlier` stay. A text that is too long to be valid is cut.
+    static func fitted(_ all: [Self], after earlier: [Self]) -> [Self] {
+        let countMax = Dispatch.Rules.attachmentsMax * 3 / 2
+        let known = Set(earlier.map(\.task))
+        let ordered =
+            all.count <= countMax
+            ? all : all.filter { known.contains($0.task) } + all.filter { !known.contains($0.task) }
+        return ordered.prefix(countMax).map { request in
+            var request = request
+            request.network = request.network.clipped(to: 128)
+            request.address = request.address.clipped(to: 64)
+            return request
+        }
+    }
 }
 
 /// What has to change when a node names all containers that it wants on attachable networks.
@@ -29,7 +46,15 @@ package struct AttachmentPlan: Sendable {
 
     package init(_ wanted: [AttachmentRequest], of node: NodeID, in state: ClusterState) {
         let old = Set(state.tasks(on: node).filter(\.isAttachment).map(\.id))
+        var room = Dispatch.Rules.attachmentsMax - wanted.count { old.contains($0.task) }
         for request in wanted where !old.contains(request.task) {
+            guard room > 0 else {
+                let reason =
+                    "standalone containers of this node have \(Dispatch.Rules.attachmentsMax) "
+                    + "connections to the swarm's networks, which is the limit; use a service"
+                refused.append(.refused(request.task, request.container, node, reason))
+                continue
+            }
             let network =
                 NetworkID(request.network).flatMap { state.network($0) }
                 ?? state.network(named: request.network)
@@ -45,6 +70,7 @@ package struct AttachmentPlan: Sendable {
             do throws(Rejection) {
                 try state.checkAttachment(request.task, to: node, config)
                 commands.append(.attach(request.task, node, config, container: request.container))
+                room -= 1
             } catch {
                 refused.append(.refused(request.task, request.container, node, error.message))
             }
@@ -82,10 +108,6 @@ extension SwarmTask {
 extension Dispatch {
     /// Takes all containers that a node wants on attachable networks.
     mutating func attach(_ wanted: [AttachmentRequest], of node: NodeID, on id: LinkID) {
-        guard wanted.count <= Rules.attachmentsMax else {
-            let reason = "a node has at most \(Rules.attachmentsMax) containers outside of services"
-            return refuse(id, .invalid, reason)
-        }
         var change = AssignmentChange()
         // The node may know a refusal, which is not in the state.
         change.removed = Set(links[id]?.attachments.map(\.task) ?? [])

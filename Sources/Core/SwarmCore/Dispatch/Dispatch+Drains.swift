@@ -16,6 +16,9 @@ package struct LeavingTask: Hashable, Sendable {
 /// The node withdraws the task by gossip; the leader only collects the confirmations. Nothing is
 /// stored, since the node stops the task after a timeout anyway.
 extension Dispatch {
+    /// The networks of a task that fit into one message.
+    private static let leavingMax = 10_000
+
     struct Drain {
         /// The nodes that have not confirmed yet.
         var waiting: Set<NodeID> = []
@@ -33,7 +36,10 @@ extension Dispatch {
             now < $0.value.began.advanced(milliseconds: Work.Rules.confirmationMilliseconds)
         }
         var drain = Drain(began: now)
-        let leaving = LeavingTask(task: id, attachments: task.attachments)
+        let leaving = LeavingTask(
+            task: id,
+            attachments: Array(task.attachments.prefix(Self.leavingMax))
+        )
         for other in state.balancers(of: task) {
             let session = session(of: other.id)
             guard session.flatMap({ links[$0]?.level }) ?? other.level >= .networks else {

@@ -281,7 +281,14 @@ package struct Dispatch: ~Copyable, Engine {
         leader: String = ""
     ) {
         guard links[id] != nil else { return }
-        put(.send(id, .refused(SessionRefusal(kind, reason, leader: leader))))
+        put(
+            .send(
+                id,
+                .refused(
+                    SessionRefusal(kind, reason.clipped(to: Reason.textBytesMax), leader: leader)
+                )
+            )
+        )
         close(id, reason)
     }
 

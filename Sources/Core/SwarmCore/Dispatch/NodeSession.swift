@@ -84,7 +84,8 @@ package struct NodeSession: ~Copyable, Engine {
         case .described(let new):
             facts.description = new
             describe()
-        case .attached(let new):
+        case .attached(let all):
+            let new = AttachmentRequest.fitted(all, after: facts.attachments ?? [])
             facts.attachments = new
             if case .open = phase { put(.send(.attach(new))) }
         case .report(let number, let reports):

@@ -7,7 +7,7 @@ extension Welcome {
             node.manager.map { Manager(node: node.id, address: $0.address) }
         }
         level = .current
-        volumes = state.volumeSources
+        volumes = VolumeNames.fitted(state.volumeSources)
         period = NodeWatch.period(state)
         guard let cluster = state.cluster?.value else { return }
         keys = cluster.keys

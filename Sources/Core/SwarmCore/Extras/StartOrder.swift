@@ -96,7 +96,7 @@ extension Scheduler {
                     continue
                 }
                 turn.handled.insert(task.id)
-                if task.reason?.text == obstacle || turn.isFull || turn.isLeaving(task.id) {
+                if task.reason?.has(obstacle) == true || turn.isFull || turn.isLeaving(task.id) {
                     continue
                 }
                 turn.commands.append(

@@ -1,3 +1,5 @@
+import Base
+
 /// A date in nanoseconds since 1970, UTC, or the swarm's time, which `SwarmCalendar` turns into one.
 ///
 /// It comes with commands; this module never reads a clock.
@@ -111,7 +113,20 @@ package struct Labels: Hashable, Sendable, ExpressibleByDictionaryLiteral {
         for (key, value) in elements { self[key] = value }
     }
 
+    /// Takes pairs in any order; of those with one key the last one counts.
+    package init(_ pairs: [(String, String)]) {
+        // Unordered: the result is sorted.
+        entries = Dictionary(pairs) { $1 }.sorted { $0.key < $1.key }.map {
+            Entry(key: $0, value: $1)
+        }
+    }
+
     package var isEmpty: Bool { entries.isEmpty }
+
+    /// The bytes of all keys and values.
+    package var byteCount: Int {
+        entries.reduce(0) { $0 + $1.key.utf8.count + $1.value.utf8.count }
+    }
 
     package subscript(key: String) -> String? {
         get {

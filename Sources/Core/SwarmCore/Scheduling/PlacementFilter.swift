@@ -1,3 +1,5 @@
+import Base
+
 /// The filters that a node must pass to run a task, in the order of evaluation.
 enum PlacementFilter: UInt8, Sendable, CaseIterable {
     case ready = 1
@@ -141,7 +143,7 @@ struct NodeFilter: Sendable {
         lacks += missingResources(of: load)
         lacks += missingPlugins(on: node).map { "no \($0.kind) plugin \($0.name)" }
         for (place, constraint) in constraints.enumerated() where !constraint.holds(for: node) {
-            lacks.append("not " + needs.constraints[place])
+            lacks.append("not " + needs.constraints[place].clipped(to: 200))
         }
         if !fitsPlatform(node) {
             let own = (node.description?.platform ?? Platform()).usual

@@ -55,7 +55,7 @@ extension Scheduler {
             }
             let news = text ?? explanation(refused)
             text = news
-            if reported?.text == news { continue }
+            if reported?.has(news) == true { continue }
             let reason = Reason(.noNodeFits, news, since: turn.time)
             turn.commands.append(.explain(.task(task.value.id), reason))
         }

@@ -38,7 +38,7 @@ extension Scheduler {
                         Gift(service: number, node: node, weight: weight, claims: claims),
                         &turn
                     )
-                case .wait(let code, let text) where task.value.reason?.text != text:
+                case .wait(let code, let text) where task.value.reason?.has(text) != true:
                     turn.commands.append(
                         .explain(.task(task.id), Reason(code, text, since: turn.time))
                     )

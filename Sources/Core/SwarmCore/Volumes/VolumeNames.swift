@@ -1,5 +1,12 @@
 /// The named volumes of specs, where a template stands for each name that it may give.
 package struct VolumeNames: Sendable {
+    /// The list in place of one that is too long to send: a template that stands for each name.
+    package static let all = ["{{.Any}}"]
+    /// A volume's name is that of a directory.
+    private static let nameBytesMax = 255
+    /// Half of a `Welcome`; each source takes up to four more bytes there.
+    private static let listBytesMax = 512 << 10
+
     private let plain: Set<String>
     /// The literal parts of each template.
     private let templates: [[Substring]]
@@ -12,6 +19,12 @@ package struct VolumeNames: Sendable {
                 $0.split(separator: "}}", omittingEmptySubsequences: false).last ?? ""
             }
         }
+    }
+
+    /// Sources that stand for at least the same volumes, and fit into a message to nodes.
+    static func fitted(_ sources: [String]) -> [String] {
+        let possible = sources.filter { $0.utf8.count <= nameBytesMax || !$0.isVolumeName }
+        return possible.reduce(0) { $0 + $1.utf8.count + 4 } <= listBytesMax ? possible : all
     }
 
     /// Whether a task may mount the volume with this name.

@@ -24,7 +24,9 @@ extension LocalNode {
             )
         }
         var sources = await parts.manager?.current(isWriting: false)?.volumeSources
-        if sources == nil, let welcome = parts.welcome, welcome.level >= .marks {
+        if sources == nil, let welcome = parts.welcome, welcome.level >= .marks,
+            welcome.volumes != VolumeNames.all
+        {
             sources = welcome.volumes
         }
         let names = sources.map(VolumeNames.init)

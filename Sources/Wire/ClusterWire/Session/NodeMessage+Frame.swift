@@ -67,8 +67,8 @@ extension NodeMessage: FrameMessage {
         case .askRoot: Frame.bytes(Kind.askRoot, EmptyRecord())
         case .join(let request): Frame.bytes(Kind.join, request)
         case .renew(let request): Frame.bytes(Kind.renew, BytesRecord(bytes: request))
-        case .hello(let hello): Frame.bytes(Kind.hello, hello)
-        case .describe(let description): Frame.bytes(Kind.describe, description)
+        case .hello(let hello): Frame.bytes(Kind.hello, hello.fitted)
+        case .describe(let description): Frame.bytes(Kind.describe, description.fitted)
         case .report(let number, let reports):
             Frame.bytes(Kind.report, ReportRecord(number: number, reports: reports))
         case .attach(let requests): Frame.bytes(Kind.attach, AttachRecord(requests: requests))
@@ -78,7 +78,8 @@ extension NodeMessage: FrameMessage {
         case .leave: Frame.bytes(Kind.leave, EmptyRecord())
         case .openLog(let id): Frame.bytes(Kind.openLog, id)
         case .logFrame(let frame): Frame.bytes(Kind.logFrame, frame)
-        case .endLog(let reason): Frame.bytes(Kind.endLog, TextRecord(text: reason))
+        case .endLog(let reason):
+            Frame.bytes(Kind.endLog, TextRecord(text: reason.clipped(to: Reason.textBytesMax)))
         case .enlist(let status): Frame.bytes(Kind.enlist, status)
         case .consensus(let status): Frame.bytes(Kind.consensus, status)
         case .wantLog(let id, let task, let query):

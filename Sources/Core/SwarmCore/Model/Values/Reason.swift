@@ -1,3 +1,5 @@
+import Base
+
 /// Why an object is not in its desired state: a code for programs, a text for people, and the
 /// start time.
 package struct Reason: Hashable, Sendable {
@@ -33,15 +35,21 @@ package struct Reason: Hashable, Sendable {
     /// Seconds before the text may be renewed, since its figures change all the time.
     static let renewalSeconds: Int64 = 30
 
+    /// Each of a service's waiting tasks has a text, which may quote its spec.
+    package static let textBytesMax = 2_000
+
     package var code: Code
     package var text: String
     package var since: Timestamp
 
     package init(_ code: Code, _ text: String, since: Timestamp) {
         self.code = code
-        self.text = text
+        self.text = text.clipped(to: Self.textBytesMax)
         self.since = since
     }
+
+    /// Whether a reason that is made from this text says the same.
+    func has(_ other: String) -> Bool { text == other.clipped(to: Self.textBytesMax) }
 
     /// When the text may be renewed.
     var renewal: Timestamp { since.advanced(by: Self.renewalSeconds) }
