@@ -1,3 +1,4 @@
+import ClusterWire
 import Transfers
 import DockerWire
 import Journal
@@ -19,8 +20,12 @@ extension SwarmManager: LocalManager {
         if isLeading, !isRemoval, let refusal = refusal(from: .scarce) { throw refusal }
         do {
             var outcomes = [Outcome](repeating: .applied([]), count: commands.count)
-            for refusal in try await apply(commands).refusals where refusal.place < commands.count {
-                outcomes[refusal.place] = .rejected(refusal.rejection)
+            // A prune or a rebalance has a command for each object, which succeeds or fails alone.
+            for start in stride(from: 0, to: commands.count, by: CommandBatch.commandsMax) {
+                let part = Array(commands[start...].prefix(CommandBatch.commandsMax))
+                for refusal in try await apply(part).refusals where refusal.place < part.count {
+                    outcomes[start + refusal.place] = .rejected(refusal.rejection)
+                }
             }
             return outcomes
         } catch RaftNodeError.refused(.tooLarge(let bytes, let limit)) {
