@@ -68,11 +68,7 @@ struct Fields {
     }
 
     func labels(_ key: String) throws(DockerFault) -> Labels {
-        var labels = Labels()
-        for (key, value) in try Self.checked({ () throws(FieldError) in try object.texts(key) }) {
-            labels[key] = value
-        }
-        return labels
+        Labels(try Self.checked { () throws(FieldError) in try object.texts(key) })
     }
 
     func fields(_ key: String) throws(DockerFault) -> Fields? {

@@ -197,9 +197,10 @@ package struct ServiceAddresses: Hashable, Sendable {
         virtualIPs = service.endpoint?.virtualIPs ?? []
         // The allocator frees a port a moment after the spec has dropped it, and its label with it.
         let (before, wanted) = (service.endpoint?.spec.ports ?? [], service.spec.ports)
-        ports = (service.endpoint?.ports ?? []).filter {
-            before == wanted || !before.contains(where: $0.isSamePort)
-                || wanted.contains(where: $0.isSamePort)
+        ports = service.endpoint?.ports ?? []
+        if before != wanted {
+            let dropped = Set(before.map(\.opening)).subtracting(wanted.map(\.opening))
+            ports.removeAll { dropped.contains($0.opening) }
         }
         limits = service.spec.annotations.portLimits
     }

@@ -36,8 +36,11 @@ package struct TaskPortLimit: Hashable, Sendable {
 }
 
 extension PortConfig {
-    func isSamePort(as other: PortConfig) -> Bool {
-        published == other.published && transport == other.transport && mode == other.mode
+    /// Equal for two entries that open the same port in the same way.
+    var opening: PortConfig {
+        var port = self
+        (port.name, port.target) = ("", 0)
+        return port
     }
 }
 
@@ -53,7 +56,7 @@ extension Assignment {
                 }
                 let found =
                     if let service = task.service.flatMap({ services[$0] }),
-                        service.ports.contains(where: port.isSamePort)
+                        service.ports.contains(where: { $0.opening == port.opening })
                     {
                         blocks(in: service.limits)
                     } else {

@@ -40,6 +40,7 @@ package struct LocalMounts: Sendable {
     /// `labels`: the service's current ones.
     package init(_ spec: TaskSpec, _ labels: Labels) {
         policy = VolumePolicy(labels)
+        var (keptNames, places): (Set<String>, [String: Int]) = ([], [:])
         for mount in spec.container?.mounts ?? [] where mount.source != "" {
             let driver = mount.volume?.driver
             let isVolume =
@@ -58,12 +59,13 @@ package struct LocalMounts: Sendable {
                 policy == .pinned
                 ? isVolume || mount.kind == .bind
                 : policy != .anywhere && isVolume && !mount.isReadOnly
-            if isKept, !kept.contains(mount.source) { kept.append(mount.source) }
+            if isKept, keptNames.insert(mount.source).inserted { kept.append(mount.source) }
             let isPinned = policy == .pinned || policy == .shared
             guard policy != .anywhere, isVolume || isPinned && mount.kind == .bind else { continue }
-            if let known = all.firstIndex(where: { $0.name == mount.source }) {
+            if let known = places[mount.source] {
                 all[known].isWritten = all[known].isWritten || !mount.isReadOnly
             } else {
+                places[mount.source] = all.count
                 all.append(
                     DataMount(name: mount.source, isWritten: !mount.isReadOnly, isPinned: isPinned)
                 )

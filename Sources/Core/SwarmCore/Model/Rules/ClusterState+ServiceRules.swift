@@ -56,6 +56,7 @@ extension ClusterState {
     }
 
     private func checkEndpoint(_ spec: ServiceSpec, _ violations: inout Violations) {
+        var published: Set<IPAMState.PortKey> = []
         for (place, port) in spec.ports.enumerated() {
             let field = "spec.endpoint.ports[\(place)]"
             if !(1...65535).contains(port.target) || port.published > 65535 {
@@ -67,10 +68,7 @@ extension ClusterState {
                     "EndpointSpec: port published with ingress mode can't be used with dnsrr mode"
                 )
             }
-            let isTwice = spec.ports[..<place].contains {
-                $0.published == port.published && $0.transport == port.transport
-            }
-            if port.published > 0, isTwice {
+            if port.published > 0, !published.insert(port.key).inserted {
                 violations.add(field, "EndpointSpec: duplicate published ports provided")
             }
         }
@@ -82,11 +80,11 @@ extension ClusterState {
         _ old: Service?,
         _ violations: inout Violations
     ) {
+        let kept = Set(old?.spec.attachments.compactMap(\.network) ?? [])
         for (place, config) in spec.attachments.enumerated() {
             let field = "spec.task.networks[\(place)].target"
             guard let id = config.network, let network = networks[id]?.value,
-                !network.isPendingDelete
-                    || (old?.spec.attachments.contains { $0.network == id } ?? false)
+                !network.isPendingDelete || kept.contains(id)
             else {
                 violations.add(field, "network \(config.target) not found")
                 continue

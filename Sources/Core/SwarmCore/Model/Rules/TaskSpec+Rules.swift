@@ -1,3 +1,5 @@
+import Base
+
 /// Validates a task's spec on its own, with SwarmKit's messages. It reports all violations, not
 /// only the first.
 extension TaskSpec {
@@ -116,8 +118,8 @@ extension ContainerSpec {
                 "ContainerSpec: \"\(image)\" is not a valid repository/tag"
             )
         }
-        for (place, mount) in mounts.enumerated()
-        where mounts[..<place].contains(where: { $0.target == mount.target }) {
+        var targets: Set<String> = []
+        for (place, mount) in mounts.enumerated() where !targets.insert(mount.target).inserted {
             violations.add(
                 field + ".mounts[\(place)].target",
                 "ContainerSpec: duplicate mount point: \(mount.target)"
@@ -128,7 +130,8 @@ extension ContainerSpec {
     }
 
     private func checkReferences(_ field: String, _ violations: inout Violations) {
-        var targets: [(file: String, name: String)] = []
+        // The name of the first secret or config at each file.
+        var targets: [String: String] = [:]
         for (place, secret) in secrets.enumerated() {
             let field = field + ".secrets[\(place)]"
             guard secret.id != "", secret.name != "" else {
@@ -139,16 +142,17 @@ extension ContainerSpec {
                 violations.add(field, "malformed file secret reference, no target name")
                 continue
             }
-            if let other = targets.first(where: { $0.file == file.name }) {
+            if let other = targets[file.name] {
                 violations.add(
                     field,
-                    "secret references '\(other.name)' and '\(secret.name)' "
+                    "secret references '\(other.clipped(to: 200))' and '\(secret.name)' "
                         + "have a conflicting target: '\(file.name)'"
                 )
+            } else {
+                targets[file.name] = secret.name
             }
-            targets.append((file.name, secret.name))
         }
-        targets = []
+        targets = [:]
         for (place, config) in configs.enumerated() {
             let field = field + ".configs[\(place)]"
             guard config.id != "", config.name != "" else {
@@ -160,14 +164,15 @@ extension ContainerSpec {
                 violations.add(field, "malformed config reference, no target name")
                 continue
             }
-            if let other = targets.first(where: { $0.file == file.name }) {
+            if let other = targets[file.name] {
                 violations.add(
                     field,
-                    "config references '\(other.name)' and '\(config.name)' "
+                    "config references '\(other.clipped(to: 200))' and '\(config.name)' "
                         + "have a conflicting target: '\(file.name)'"
                 )
+            } else {
+                targets[file.name] = config.name
             }
-            targets.append((file.name, config.name))
         }
     }
 }
