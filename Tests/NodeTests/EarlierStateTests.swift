@@ -54,6 +54,16 @@ struct EarlierStateTests {
         }
     }
 
+    @Test("a stored endpoint keeps more aliases than a request may have, also with a repeated one")
+    func manyAliases() async throws {
+        try await withNode(isUp: false) { node in
+            let log = Repository.root.appending(path: "fixtures/state/17/aliases/names.log").path
+            try await require("install", "-Dt", node.stateDirectory, log)
+            try await node.up()
+            #expect(try await node.look("endpoints").list.first?["aliases"].list.count == 300)
+        }
+    }
+
     @Test("a manager continues the swarm of an earlier release, with its services and identity")
     func swarm() async throws {
         let text = #"{"engine": null, "cluster": {"listen": "127.77.0.2:2377"}}"#

@@ -199,7 +199,8 @@ package struct TaskPlan: Sendable {
         }
         let servers = standalone?.setup.servers ?? spec.container?.dns?.nameservers ?? []
         // A loopback address means the container's own, where 127.0.0.11 is this resolver.
-        return servers.compactMap { IPAddress($0) }.filter { $0 != ResolvConf.ownAddress }.map {
+        var seen: Set = [ResolvConf.ownAddress]
+        return servers.compactMap { IPAddress($0) }.filter { seen.insert($0).inserted }.map {
             UpstreamChoice(SocketEndpoint(address: $0, port: 53), fromSandbox: true)
         }
     }
@@ -236,13 +237,15 @@ package struct TaskPlan: Sendable {
                 addService(to: &endpoint, on: network.id)
                 if !network.spec.isIngress { endpoint.ports = ports(exposed: exposed) }
             }
-            for alias in aliases
-            where NameRule.isAlias(alias) && alias != name && !endpoint.taskAliases.contains(alias)
-            {
-                endpoint.taskAliases.append(alias)
-            }
+            endpoint.taskAliases = Self.valid(aliases, besides: name)
             return endpoint
         }
+    }
+
+    /// The aliases that are DNS names, each once.
+    private static func valid(_ aliases: [String], besides name: String) -> [String] {
+        var seen: Set = [name]
+        return aliases.filter { NameRule.isAlias($0) && seen.insert($0).inserted }
     }
 
     /// The ports for SRV records, each once; those with names come first.
@@ -273,7 +276,7 @@ package struct TaskPlan: Sendable {
         let service = task.template.value.serviceAnnotations.name
         let aliases =
             task.template.value.networks.first { $0.target == "\(network)" }?.aliases ?? []
-        endpoint.aliases = aliases.filter { NameRule.isAlias($0) && $0 != service }
+        endpoint.aliases = Self.valid(aliases, besides: service)
         guard NameRule.isName(service) else { return }
         endpoint.service = service
         endpoint.serviceID = task.service.map { "\($0)" }

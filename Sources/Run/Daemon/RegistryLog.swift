@@ -304,7 +304,7 @@ struct RegistryLog: ~Copyable {
     }
 
     private static func sandbox(_ record: JSONValue) throws -> Sandbox {
-        var request = try SandboxRequest(record["value"] ?? .null)
+        var request = try SandboxRequest(record["value"] ?? .null, isStored: true)
         request.owner = record["service"]?.stringValue.map {
             Sandbox.Owner(service: $0, stack: record["stack"]?.stringValue ?? "")
         }
@@ -326,7 +326,7 @@ struct RegistryLog: ~Copyable {
     }
 
     private static func endpoint(_ item: JSONValue, at now: Moment) throws -> Endpoint {
-        let request = try EndpointRequest(item["endpoint"] ?? .null)
+        let request = try EndpointRequest(item["endpoint"] ?? .null, isStored: true)
         guard let id = request.id else { throw ReplayError.shape }
         let startTime = item["startTime"]?.intValue.map { UInt64($0) }
         var endpoint = try RequestMapping.endpoint(

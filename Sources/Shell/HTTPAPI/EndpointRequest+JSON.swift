@@ -19,8 +19,9 @@ extension ServicePort {
 
 extension EndpointRequest {
     /// Throws: `FieldError` for an unknown or missing key, a wrong type or an invalid value.
-    package init(_ value: JSONValue, path: String = "") throws(FieldError) {
+    package init(_ value: JSONValue, path: String = "", isStored: Bool = false) throws(FieldError) {
         var reader = try ObjectReader(value, path: path)
+        reader.isStored = isStored
         let network = try reader.requiredName("network")
         self.init(network: network, name: try reader.requiredName("name"))
         try readAddresses(&reader)

@@ -60,12 +60,13 @@ extension ObjectReader {
                 throw FieldError(path: place, .wrong(found: found, allowed: wanted))
             }
             guard seen.insert(element).inserted else {
+                if isStored { continue }
                 throw FieldError(
                     path: place,
                     .wrong(found: "\(found) again", allowed: "no duplicates")
                 )
             }
-            guard index < Self.listCountMax else {
+            guard isStored || index < Self.listCountMax else {
                 throw FieldError(
                     path: path(of: key),
                     .wrong(

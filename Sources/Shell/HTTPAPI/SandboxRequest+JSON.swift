@@ -80,8 +80,9 @@ extension ObjectReader {
 
 extension SandboxRequest {
     /// Throws: `FieldError` for an unknown or missing key, a wrong type or an invalid value.
-    package init(_ value: JSONValue, path: String = "") throws(FieldError) {
+    package init(_ value: JSONValue, path: String = "", isStored: Bool = false) throws(FieldError) {
         var reader = try ObjectReader(value, path: path)
+        reader.isStored = isStored
         let name = try reader.requiredName("name")
         let place = try Self.place(&reader)
         let networks = try reader.list(

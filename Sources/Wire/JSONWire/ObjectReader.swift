@@ -43,6 +43,8 @@ package struct FieldError: Error, Hashable, Sendable, CustomStringConvertible {
 package struct ObjectReader: Sendable {
     /// The object's path in its document; empty for the root.
     package let path: String
+    /// Whether the daemon has written the object itself, so that the limits of requests do not hold.
+    package var isStored = false
     private let members: [JSONMember]
     private var asked: [String] = []
 
