@@ -33,24 +33,28 @@ package struct ContainerFile: Hashable, Sendable {
     ) throws -> [ContainerFile] {
         guard let spec = task.template.value.spec.container else { return [] }
         let context = node.context(of: task)
-        let environment = try ContainerBody(task, on: node).spec.environment
+        func table<Value>(_ pairs: [(String, Value)]) -> [String: Value] {
+            Dictionary(pairs) { first, _ in first }
+        }
+        let secrets = table(files.secrets.map { ("\($0.id)", $0.spec) })
+        let configs = table(files.configs.map { ("\($0.id)", $0.spec) })
+        let secretIDs = table(spec.secrets.map { ($0.file?.name ?? "", $0.id) })
+        let configIDs = table(spec.configs.map { ($0.file?.name ?? "", $0.id) })
+        let variables = table(
+            try ContainerBody(task, on: node).spec.environment.filter { $0.contains("=") }
+                .map { line in (String(line.prefix { $0 != "=" }), line) }
+        )
         var expander = TemplateExpander(context) { function, name in
             switch function {
-            case .secret:
-                let id = spec.secrets.first { $0.file?.name == name }?.id
-                return id.flatMap { files.secret($0) }?.spec.data
-            case .config:
-                let id = spec.configs.first { $0.file?.name == name }?.id
-                return id.flatMap { files.config($0) }?.spec.data
-            default:
-                let line = environment.first { $0.hasPrefix(name + "=") } ?? ""
-                return Array(line.utf8.dropFirst(name.utf8.count + 1))
+            case .secret: secretIDs[name].flatMap { secrets[$0] }?.data
+            case .config: configIDs[name].flatMap { configs[$0] }?.data
+            default: Array((variables[name] ?? "").utf8.dropFirst(name.utf8.count + 1))
             }
         }
         var all: [ContainerFile] = []
         for secret in spec.secrets {
             guard let file = secret.file else { continue }
-            guard let known = files.secret(secret.id)?.spec else {
+            guard let known = secrets[secret.id] else {
                 throw Missing(description: "waiting for managers to send the secret \(secret.name)")
             }
             let bytes = try Self.expand(known.data, known.templating, &expander, secret.name)
@@ -58,7 +62,7 @@ package struct ContainerFile: Hashable, Sendable {
         }
         for config in spec.configs where !config.isForRuntime {
             guard let file = config.file else { continue }
-            guard let known = files.config(config.id)?.spec else {
+            guard let known = configs[config.id] else {
                 throw Missing(description: "waiting for managers to send the config \(config.name)")
             }
             let bytes = try Self.expand(known.data, known.templating, &expander, config.name)

@@ -33,12 +33,19 @@ struct DecimalDigits {
 
     /// The fewest digits that are read as the same number.
     init(shortest number: Double) {
-        let exact = Self(number)
-        self =
-            (1...17).lazy.map(exact.rounded).first {
-                Double($0.exponential(places: 17)) == number.magnitude
-            }
-            ?? exact
+        // Such as `100.0` or `1.25e-300`.
+        let parts = number.magnitude.description.utf8.split(separator: UInt8(ascii: "e"))
+        let power = parts.count > 1 ? Int(String(decoding: parts[1], as: UTF8.self)) ?? 0 : 0
+        let all = parts[0].filter { $0 != UInt8(ascii: ".") }.map { $0 - 48 }
+        let whole = parts[0].prefix { $0 != UInt8(ascii: ".") }.count
+        digits = Array(all.drop { $0 == 0 })
+        point = digits.isEmpty ? 1 : whole + power - (all.count - digits.count)
+        trim()
+    }
+
+    /// The steps of a template that finding all digits of the number is worth.
+    static func steps(of number: Double) -> Int {
+        16 + abs(Int(number.exponentBitPattern) - 1_075) / 4
     }
 
     private mutating func trim() { while digits.last == 0 { digits.removeLast() } }

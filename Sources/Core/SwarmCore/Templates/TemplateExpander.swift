@@ -5,8 +5,6 @@ package struct TemplateExpander {
 
     /// The longest value and the longest result, in bytes; twice the largest config.
     package static let bytesMax = 2 << 20
-    /// Each node, each argument and each 16 bytes of a value are a step.
-    private static let stepsMax = 2_000_000
 
     private enum Flow {
         case next, `break`, `continue`
@@ -14,7 +12,7 @@ package struct TemplateExpander {
 
     private let data: TemplateValue
     private let lookup: Lookup
-    private var steps = 0
+    private var budget = TemplateBudget()
     private var depth = 0
     private var definitions: [[UInt8]: [Template.Node]] = [:]
     private var variables: [(name: String, value: TemplateValue)] = []
@@ -32,6 +30,9 @@ package struct TemplateExpander {
         return output
     }
 
+    /// The work of all templates so far.
+    package var steps: Int { budget.steps }
+
     // MARK: Nodes
 
     private mutating func run(
@@ -43,7 +44,7 @@ package struct TemplateExpander {
         depth += 1
         defer { depth -= 1 }
         for node in nodes {
-            try spend(1)
+            try budget.spend(1)
             let flow = try run(node, dot)
             if flow != .next { return flow }
         }
@@ -73,6 +74,7 @@ package struct TemplateExpander {
                 kind == .with && value.isTrue ? value : dot
             )
         case .call(let name, let argument):
+            try budget.spend(2 + name.count / 16)
             guard let nodes = definitions[name] else { throw TemplateError("no such template") }
             var value = TemplateValue.none
             if let argument { value = try evaluate(argument, dot) }
@@ -108,7 +110,7 @@ package struct TemplateExpander {
             ) {
                 variables[try index(of: name)].value = value
             }
-            try spend(1)
+            try budget.spend(1)
             let flow = try run(body, member.value)
             variables.removeLast(variables.count - outer)
             if flow == .break { break }
@@ -156,10 +158,10 @@ package struct TemplateExpander {
         case .function(let function): value = try call(function, [], piped: nil, dot)
         }
         for field in operand.fields {
-            try spend(for: value)
+            try budget.spend(for: value)
             value = try value.member(field)
         }
-        try spend(for: value)
+        try budget.spend(for: value)
         return value
     }
 
@@ -176,9 +178,9 @@ package struct TemplateExpander {
             arguments.append(value)
         }
         if let piped { arguments.append(piped) }
-        let result = try function.apply(to: arguments, lookup)
+        let result = try function.apply(to: arguments, lookup, &budget)
         if case .string(let bytes) = result, bytes.count > Self.bytesMax { throw .tooLong }
-        try spend(for: result)
+        try budget.spend(for: result)
         return result
     }
 
@@ -187,7 +189,7 @@ package struct TemplateExpander {
         guard let index = variables.lastIndex(where: { $0.name == variable }) else {
             throw TemplateError("undefined variable \"\(variable.prefix(64))\"")
         }
-        try spend(variables.count - index)
+        try budget.spend((variables.count - index) * (1 + variable.utf8.count / 16))
         return index
     }
 
@@ -195,24 +197,8 @@ package struct TemplateExpander {
 
     private mutating func write(_ bytes: [UInt8]) throws(TemplateError) {
         if output.count + bytes.count > Self.bytesMax { throw .tooLong }
-        try spend(bytes.count / 16)
+        try budget.spend(bytes.count / 16)
         output += bytes
-    }
-
-    private mutating func spend(for value: TemplateValue) throws(TemplateError) {
-        switch value {
-        case .string(let bytes): try spend(1 + bytes.count / 16)
-        case .map(let members), .object(let members):
-            for member in members { try spend(for: member.value) }
-        default: try spend(1)
-        }
-    }
-
-    private mutating func spend(_ count: Int) throws(TemplateError) {
-        steps += count
-        if steps > Self.stepsMax {
-            throw TemplateError("it takes more than \(Self.stepsMax) steps")
-        }
     }
 }
 

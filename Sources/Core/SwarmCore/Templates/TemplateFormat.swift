@@ -2,6 +2,8 @@
 ///
 /// Source: https://pkg.go.dev/fmt. As there, a mistake shows in the result: `%!d(string=1)`.
 struct TemplateFormat {
+    private static let directiveSteps = 4
+
     private var flags: [Unicode.Scalar] = []
     private var width = 0
     private var precision: Int?
@@ -18,8 +20,12 @@ struct TemplateFormat {
         return out
     }
 
-    static func text(_ format: [UInt8], _ values: [TemplateValue]) throws(TemplateError) -> [UInt8]
-    {
+    /// What `printf` writes; each directive is paid for from the budget.
+    static func text(
+        _ format: [UInt8],
+        _ values: [TemplateValue],
+        _ budget: inout TemplateBudget
+    ) throws(TemplateError) -> [UInt8] {
         var (rest, next, isReordered) = (format[...], 0, false)
         var out: [UInt8] = []
         while let byte = rest.popFirst() {
@@ -28,9 +34,11 @@ struct TemplateFormat {
                 out.append(byte)
                 continue
             }
+            try budget.spend(Self.directiveSteps)
             var directive = TemplateFormat()
             while let flag = rest.first, "+-# 0".utf8.contains(flag) {
-                directive.flags.append(Unicode.Scalar(rest.removeFirst()))
+                let flag = Unicode.Scalar(rest.removeFirst())
+                if !directive.flags.contains(flag) { directive.flags.append(flag) }
             }
             func reorder() {
                 guard rest.first == UInt8(ascii: "[") else { return }
@@ -66,6 +74,7 @@ struct TemplateFormat {
             if verb == "%" {
                 out.append(byte)
             } else if values.indices.contains(next) {
+                try budget.spend(values[next].formattingSteps)
                 out += directive.text(values[next], verb)
                 next += 1
             } else {
@@ -101,10 +110,11 @@ struct TemplateFormat {
         case (.string(let bytes), "s"), (.string(let bytes), "v"): return padded(cut(bytes))
         case (.string(let bytes), "q"): return padded(Self.quoted(cut(bytes)))
         case (.string(let bytes), "x"), (.string(let bytes), "X"):
-            let digits = bytes.prefix(precision ?? .max).map {
-                ($0 < 16 ? "0" : "") + String($0, radix: 16, uppercase: verb == "X")
+            var digits: [UInt8] = []
+            for byte in bytes.prefix(precision ?? .max) {
+                digits.append(hex: byte, isUppercase: verb == "X")
             }
-            return padded(Array(digits.joined().utf8))
+            return padded(digits)
         case (.int(let number), "c"):
             let scalar = UInt32(exactly: number).flatMap { Unicode.Scalar($0) } ?? "\u{fffd}"
             return padded(Array(String(scalar).utf8))
@@ -188,19 +198,42 @@ struct TemplateFormat {
     }
 
     private static func quoted(_ bytes: [UInt8]) -> [UInt8] {
-        let inside = bytes.flatMap { byte -> [UInt8] in
+        let letters = Array("abtnvfr".utf8)
+        var out: [UInt8] = [34]
+        for byte in bytes {
+            if byte == 34 || byte == 92 || byte < 32 || byte == 127 { out.append(92) }
             switch byte {
-            case 34, 92: [92, byte]
-            case 7...13: [92, Array("abtnvfr".utf8)[Int(byte) - 7]]
-            case ..<32, 127: Array(("\\x" + zeros(String(byte, radix: 16), 2)).utf8)
-            default: [byte]
+            case 7...13: out.append(letters[Int(byte) - 7])
+            case ..<32, 127:
+                out.append(UInt8(ascii: "x"))
+                out.append(hex: byte, isUppercase: false)
+            default: out.append(byte)
             }
         }
-        return [34] + inside + [34]
+        return out + [34]
+    }
+}
+
+extension [UInt8] {
+    /// Appends two hexadecimal digits.
+    mutating func append(hex byte: UInt8, isUppercase: Bool) {
+        func digit(_ value: UInt8) -> UInt8 { value + (value < 10 ? 48 : isUppercase ? 55 : 87) }
+        append(digit(byte >> 4))
+        append(digit(byte & 15))
     }
 }
 
 extension TemplateValue {
+    /// What `printf` needs for it, beyond the bytes that it writes.
+    fileprivate var formattingSteps: Int {
+        switch self {
+        case .float(let number): DecimalDigits.steps(of: number)
+        case .map(let members), .object(let members):
+            members.reduce(16) { $0 + 8 + $1.name.utf8.count / 64 + $1.value.formattingSteps }
+        default: 0
+        }
+    }
+
     /// Its type as `%T` and `%#v` write it.
     fileprivate var sourceType: String {
         guard case .object(let members) = self else { return type }

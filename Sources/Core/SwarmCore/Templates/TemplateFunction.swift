@@ -24,7 +24,8 @@ package enum TemplateFunction: String, Sendable {
     /// The caller has dealt with the arguments at which `and` and `or` end early.
     func apply(
         to arguments: [TemplateValue],
-        _ lookup: TemplateExpander.Lookup
+        _ lookup: TemplateExpander.Lookup,
+        _ budget: inout TemplateBudget
     ) throws(TemplateError) -> TemplateValue {
         guard argumentCounts.contains(arguments.count) else {
             throw TemplateError("wrong number of args for \(self): got \(arguments.count)")
@@ -48,8 +49,9 @@ package enum TemplateFunction: String, Sendable {
         case .slice: return try slice(try string(first), Array(others))
         case .print: return .string(TemplateFormat.joined(arguments))
         case .println: return .string(arguments.map(\.bytes).joined(separator: [0x20]) + [10])
-        case .printf: return .string(try TemplateFormat.text(try string(first), Array(others)))
-        case .html, .js, .urlquery: return .string(TemplateFormat.joined(arguments).flatMap(escape))
+        case .printf:
+            return .string(try TemplateFormat.text(try string(first), Array(others), &budget))
+        case .html, .js, .urlquery: return .string(escaped(TemplateFormat.joined(arguments)))
         case .join:
             let separator = try string(first)
             if separator.count * others.count > TemplateExpander.bytesMax { throw .tooLong }
@@ -127,21 +129,30 @@ package enum TemplateFunction: String, Sendable {
         return Int(number)
     }
 
-    private func escape(_ byte: UInt8) -> [UInt8] {
-        let hex = (byte < 16 ? "0" : "") + String(byte, radix: 16, uppercase: true)
-        let text: String
-        switch (self, Unicode.Scalar(byte)) {
-        case (.html, "<"): text = "&lt;"
-        case (.html, ">"): text = "&gt;"
-        case (.html, "&"): text = "&amp;"
-        case (.html, "\""), (.html, "'"): text = "&#\(byte);"
-        case (.js, "\\"), (.js, "\""), (.js, "'"): return [UInt8(ascii: "\\"), byte]
-        case (.js, "<"), (.js, ">"), (.js, "&"), (.js, "="), (.js, "\0"..<" "): text = "\\u00\(hex)"
-        case (.urlquery, " "): text = "+"
-        case (.urlquery, "0"..."9"), (.urlquery, "a"..."z"), (.urlquery, "A"..."Z"): return [byte]
-        case (.urlquery, _) where !"-_.~".utf8.contains(byte): text = "%\(hex)"
-        default: return [byte]
+    private func escaped(_ bytes: [UInt8]) -> [UInt8] {
+        var out: [UInt8] = []
+        for byte in bytes where out.count <= TemplateExpander.bytesMax {
+            switch (self, Unicode.Scalar(byte)) {
+            case (.html, "<"): out += "&lt;".utf8
+            case (.html, ">"): out += "&gt;".utf8
+            case (.html, "&"): out += "&amp;".utf8
+            case (.html, "\""): out += "&#34;".utf8
+            case (.html, "'"): out += "&#39;".utf8
+            case (.js, "\\"), (.js, "\""), (.js, "'"):
+                out.append(UInt8(ascii: "\\"))
+                out.append(byte)
+            case (.js, "<"), (.js, ">"), (.js, "&"), (.js, "="), (.js, "\0"..<" "):
+                out += "\\u00".utf8
+                out.append(hex: byte, isUppercase: true)
+            case (.urlquery, " "): out.append(UInt8(ascii: "+"))
+            case (.html, _), (.js, _), (_, "0"..."9"), (_, "a"..."z"), (_, "A"..."Z"), (_, "-"),
+                (_, "_"), (_, "."), (_, "~"):
+                out.append(byte)
+            default:
+                out.append(UInt8(ascii: "%"))
+                out.append(hex: byte, isUppercase: true)
+            }
         }
-        return Array(text.utf8)
+        return out
     }
 }
