@@ -6,8 +6,6 @@ import SwarmCore
 /// They are checked before a command is proposed, never when it is applied, so managers of
 /// different versions keep the same state. A value above its limit may stay or shrink.
 extension DockerCall {
-    /// The tasks of all services together.
-    private static let tasksMax: UInt64 = 1_000_000
     /// The entries of each list and map; a port range has one for each port.
     private static let entriesMax = 20_000
 
@@ -29,12 +27,43 @@ extension DockerCall {
         }
         throw DockerFault(400, "\(name) has \(count) entries; the limit is \(Self.entriesMax)")
     }
+}
+
+extension ClusterState {
+    /// The tasks of all services together.
+    private static let tasksMax: UInt64 = 1_000_000
+
+    /// Throws: `DockerFault` if a part of the spec grows beyond what messages to nodes can hold.
+    func checkSizes(_ spec: ServiceSpec, after old: ServiceSpec?) throws(DockerFault) {
+        let limits: [(name: String, max: Int, value: (ServiceSpec) -> Int)] = [
+            ("bytes in the service's secrets and configs", 128 << 20, fileBytes),
+            (
+                "bytes in the names of its ports", 256 << 10,
+                { $0.ports.reduce(0) { $0 + $1.name.utf8.count } }
+            ),
+            // Managers expand these for each task.
+            ("steps in the templates of its volumes' names", 20_000, LocalMounts.templateSteps),
+        ]
+        for limit in limits {
+            let value = limit.value(spec)
+            guard value > limit.max, value > old.map(limit.value) ?? 0 else { continue }
+            throw DockerFault(400, "there are \(value) \(limit.name); the limit is \(limit.max)")
+        }
+    }
+
+    private func fileBytes(_ spec: ServiceSpec) -> Int {
+        guard let container = spec.task.container else { return 0 }
+        let secretIDs = Set(container.secrets.compactMap { SecretID($0.id) }).sorted()
+        let configIDs = Set(container.configs.compactMap { ConfigID($0.id) }).sorted()
+        return secretIDs.reduce(0) { $0 + (secret($1)?.spec.data.count ?? 0) }
+            + configIDs.reduce(0) { $0 + (config($1)?.spec.data.count ?? 0) }
+    }
 
     /// Throws: `DockerFault` if the services would need too many tasks.
     func checkTasks(_ spec: ServiceSpec, after old: ServiceSpec?) throws(DockerFault) {
-        let (wanted, before) = (state.wantedTasks(of: spec), old.map(state.wantedTasks) ?? 0)
+        let (wanted, before) = (wantedTasks(of: spec), old.map(wantedTasks) ?? 0)
         if wanted <= before { return }
-        let others = state.wantedTaskCount - min(before, 1 << 40)
+        let others = wantedTaskCount - min(before, 1 << 40)
         if wanted <= Self.tasksMax, others + wanted <= Self.tasksMax { return }
         throw DockerFault(
             400,
@@ -52,6 +81,8 @@ extension ClusterSpec {
             ("--max-snapshots", 10_000, { $0.raft.oldSnapshotsKept }),
             ("--snapshot-interval", 100_000_000, { $0.raft.snapshotInterval }),
             ("LogEntriesForSlowFollowers", 100_000_000, { $0.raft.entriesForSlowFollowers }),
+            // Two certificates of that size fit into the answer to a join.
+            ("the size of --ca-cert", 12 << 10, { UInt64($0.signingCertificate.count) }),
         ]
         for limit in limits where limit.value(self) > max(limit.max, limit.value(old)) {
             throw DockerFault(

@@ -60,8 +60,9 @@ extension DockerCall {
         var spec = try serviceSpec(fields)
         if spec.annotations.name == "" { spec.annotations.name = GeneratedName.text(for: seed.id) }
         spec.setRegistryAuth(registryAuth)
-        try checkTasks(spec, after: nil)
+        try state.checkTasks(spec, after: nil)
         try review.checkTemplates(spec, after: nil)
+        try state.checkSizes(spec, after: nil)
         let (notes, offer) = try BuildRequest(call: self).settle(&spec, after: nil)
         let warnings = review.warnings(spec, fields).adding(notes)
         guard let id = ServiceID(seed.id) else { preconditionFailure("\(seed.id) is no id") }
@@ -93,12 +94,13 @@ extension DockerCall {
         switch request.parameter("rollback") ?? "" {
         case "", "none": break
         case "previous":
-            if let previous = old.previousSpec { try checkTasks(previous, after: old.spec) }
+            if let previous = old.previousSpec { try state.checkTasks(previous, after: old.spec) }
             return .propose([.rollBackService(old.id, version)]) { Self.reply($0, or: updated) }
         case let other: throw DockerFault(500, "unrecognized rollback option \(other)")
         }
-        try checkTasks(spec, after: old.spec)
+        try state.checkTasks(spec, after: old.spec)
         try review.checkTemplates(spec, after: old.spec)
+        try state.checkSizes(spec, after: old.spec)
         let kept = try request.keptRegistryAuth(of: old)
         spec.setRegistryAuth(request.registryAuth ?? kept)
         return .propose([.updateService(old.id, version, spec)] + offer) {

@@ -113,8 +113,15 @@ extension SpecReview {
     }
 
     private func aliases(in spec: ServiceSpec) -> [String] {
-        spec.attachments.filter { network(of: $0)?.spec.driverName != "host" }.flatMap(\.aliases)
-            .compactMap(TaskPlan.warning)
+        let named = spec.attachments.filter { network(of: $0)?.spec.driverName != "host" }
+        // A task's record in gossip has 8,192 bytes.
+        // Unordered: only the sum counts.
+        let isLong = named.contains { Set($0.aliases).reduce(0) { $0 + $1.utf8.count + 2 } > 7_000 }
+        return named.flatMap(\.aliases).compactMap(TaskPlan.warning)
+            + (isLong
+                ? [
+                    "aliases: with more than 7,000 bytes on one network, other nodes may not reach the tasks"
+                ] : [])
     }
 
     private func sharedVolumes(in spec: ServiceSpec) -> [String] {

@@ -75,6 +75,19 @@ package struct LocalMounts: Sendable {
 
     package init(_ spec: ServiceSpec) { self.init(spec.task, spec.annotations.labels) }
 
+    /// The work of expanding the names of a spec's volumes for one task.
+    package static func templateSteps(of spec: ServiceSpec) -> Int {
+        let sources = LocalMounts(spec).all.map(\.name).filter {
+            $0.utf8.contains(UInt8(ascii: "{"))
+        }
+        if sources.isEmpty { return 0 }
+        var expander = TemplateExpander(TemplateContext(checking: spec))
+        for source in sources {
+            _ = try? expander.expand(Template(Array(source.utf8), isStrict: false))
+        }
+        return expander.steps
+    }
+
     /// Expands the names of mounts for one task.
     func expanded(_ mounts: [DataMount], for task: SwarmTask) -> [DataMount] {
         guard hasTemplates else { return mounts }
