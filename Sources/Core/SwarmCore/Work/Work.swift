@@ -99,8 +99,10 @@ package struct Work: ~Copyable, Engine {
         guard case .here = link else { return [] }
         // Unordered: the result is sorted.
         let failing = runs.values.filter { $0.obstacle != nil }.sorted { $0.id < $1.id }
-        return failing.map { ($0.id, "task \($0.name ?? "\($0.id)"): \($0.obstacle ?? "")") }
-            + standalone.retries
+        return failing.map { run in
+            let why = (run.obstacle ?? "").clipped(to: Reason.textBytesMax)
+            return (run.id, "task \(run.name ?? "\(run.id)"): \(run.task?.masked(why) ?? why)")
+        } + standalone.retries
     }
 
     // MARK: Engine

@@ -3,11 +3,6 @@ import SwarmCore
 
 /// A field of a spec with two values.
 struct FieldChange {
-    /// What stands for a value that must not be shown.
-    private static let hidden = "(hidden)"
-    /// Shorter values of variables are too likely to be part of other text by chance.
-    private static let maskedBytesMin = 8
-
     /// Such as `TaskTemplate.ContainerSpec.Image`.
     let path: String
     /// Nil where the field is not set.
@@ -19,15 +14,16 @@ struct FieldChange {
         var (before, after) = ([String: String](), [String: String]())
         flatten(old, at: "", into: &before)
         flatten(new, at: "", into: &after)
-        let variables = (Array(before) + Array(after)).filter { $0.key.contains(".Env.") }
-            .map(\.value).filter { $0.utf8.count >= maskedBytesMin }
-            .sorted { ($0.count, $0) > ($1.count, $1) }
+        let mask = VariableMask(
+            environment: (Array(before) + Array(after)).filter { $0.key.contains(".Env.") }
+                .map { "=\($0.value)" }.sorted()
+        )
         return Set(before.keys).union(after.keys).sorted().filter { before[$0] != after[$0] }
             .map { path in
                 func shown(_ text: String) -> String {
                     // Drivers take passwords as options.
                     path == "Data" || path.contains(".Env.") || path.contains(".Options.")
-                        ? hidden : variables.reduce(text) { $0.replacing($1, with: hidden) }
+                        ? VariableMask.hidden : mask.apply(to: text)
                 }
                 return FieldChange(
                     path: path,

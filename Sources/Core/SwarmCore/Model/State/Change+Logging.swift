@@ -1,7 +1,9 @@
 extension SwarmTask {
     /// Why the task has failed, or why it waits if that is not the usual course; empty for neither.
+    ///
+    /// The page and the log show it, so it has no values of variables.
     package var problem: String {
-        guard status.error == "", let reason, isLive else { return status.error }
+        guard status.error == "", let reason, isLive else { return masked(status.error) }
         switch reason.code {
         case .noFreeAddress, .noFreeSubnet, .noFreeNetworkNumber, .noFreePort, .portTaken,
             .subnetTaken, .networkMissing, .noNodeFits, .updateWaits, .nodeSilent, .quorum,

@@ -1,0 +1,64 @@
+/// Hides the values of a container's variables in texts that others may read.
+package struct VariableMask {
+    /// What stands for a value that must not be shown.
+    package static let hidden = "(hidden)"
+    /// Shorter values are too likely to be part of other text by chance.
+    private static let bytesMin = 8
+    /// After these words, engines quote a variable in ways of their own.
+    private static let quotes = ["environment variable", "invalid environment"]
+
+    /// The values by their first `bytesMin` bytes.
+    private var values: [UInt64: [[UInt8]]] = [:]
+
+    /// Takes lines such as `NAME=VALUE`.
+    package init(environment: [String]) {
+        for line in environment {
+            let value = Array(line.utf8.drop { $0 != UInt8(ascii: "=") }.dropFirst())
+            if value.count >= Self.bytesMin {
+                values[Self.key(value[...]), default: []].append(value)
+            }
+        }
+    }
+
+    /// The text with `hidden` for each value, also for one that the end of the text has cut.
+    package func apply(to text: String) -> String {
+        if values.isEmpty { return text }
+        let isCut = text.hasSuffix("…")
+        var rest = Array((isCut ? text.dropLast() : text[...]).utf8)[...]
+        var out: [UInt8] = []
+        while let byte = rest.first {
+            let lengths = (rest.count < Self.bytesMin ? [] : values[Self.key(rest)] ?? [])
+                .filter { rest.starts(with: $0) || isCut && $0.starts(with: rest) }.map(\.count)
+            if let length = lengths.max() {
+                out += Self.hidden.utf8
+                rest = rest.dropFirst(length)
+            } else {
+                out.append(byte)
+                rest.removeFirst()
+            }
+        }
+        return String(decoding: out, as: UTF8.self) + (isCut ? "…" : "")
+    }
+
+    /// The same for an engine's error, which may also quote a short or an escaped value.
+    func apply(toError error: String) -> String {
+        let start = Self.quotes.compactMap { error.firstRange(of: $0)?.upperBound }.min()
+        guard let sign = start.flatMap({ error[$0...].firstIndex(of: "=") }) else {
+            return apply(to: error)
+        }
+        return apply(to: String(error[...sign])) + Self.hidden
+    }
+
+    private static func key(_ bytes: ArraySlice<UInt8>) -> UInt64 {
+        bytes.prefix(bytesMin).reduce(0) { $0 << 8 | UInt64($1) }
+    }
+}
+
+extension SwarmTask {
+    /// An error of the task without the values of its variables.
+    func masked(_ error: String) -> String {
+        if error == "" { return error }
+        return VariableMask(environment: template.value.spec.container?.environment ?? [])
+            .apply(toError: error)
+    }
+}
