@@ -64,8 +64,8 @@ enum FormatFixture {
         )
     }
 
-    static func write(_ story: CalendarStory) throws {
-        let folder = folder.appending(path: "5")
+    static func write(_ story: RerunStory) throws {
+        let folder = folder.appending(path: "6")
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
         try Data(story.snapshot).write(to: folder.appending(path: "snapshot.bin"))
         let lines = story.entries.map { entry in
@@ -77,7 +77,7 @@ enum FormatFixture {
     }
 
     private static func write(_ text: String, _ name: String) throws {
-        try Data(text.utf8).write(to: folder.appending(path: "5/\(name)"))
+        try Data(text.utf8).write(to: folder.appending(path: "6/\(name)"))
     }
 
     /// What a reader can check, and a digest of all bytes.

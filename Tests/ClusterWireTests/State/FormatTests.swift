@@ -7,10 +7,10 @@ import Testing
 struct FormatTests {
     @Test(
         "the state of a cluster of each format opens and continues as its first build had it",
-        arguments: [1, 2, 3, 4, 5]
+        arguments: [1, 2, 3, 4, 5, 6]
     )
     func opens(rules: Int) throws {
-        if FormatFixture.isWriting { try FormatFixture.write(try CalendarStory()) }
+        if FormatFixture.isWriting { try FormatFixture.write(try RerunStory()) }
         let bytes = try FormatFixture.snapshot(rules: rules)
         let state = try StateReader.state(of: bytes)
         #expect(AllocationAudit(of: state).findings == [])
@@ -32,7 +32,7 @@ struct FormatTests {
     @Test("entries and snapshots have the fields that their rules allow")
     func fields() throws {
         let old = Set(
-            try FormatFixture.text("fields.txt", rules: 5).split(separator: "\n").map(String.init)
+            try FormatFixture.text("fields.txt", rules: 6).split(separator: "\n").map(String.init)
         )
         let new = Set(FormatFields.ofState.lines)
         // A new field needs the next `RulesVersion`: earlier builds halt at it.
@@ -160,7 +160,7 @@ struct FormatTests {
             try StateReader.state(of: snapshot.dropLast(2) + [31 << 3 | 2, 1, 0])
         }
         state = ClusterState(applied: Version(1), rules: RulesVersion(RulesVersion.newest.raw + 1))
-        #expect(throws: WireFault.version(6)) {
+        #expect(throws: WireFault.version(7)) {
             try StateReader.state(of: StateSnapshot.bytes(of: state))
         }
     }

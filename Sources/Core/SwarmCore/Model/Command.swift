@@ -108,8 +108,10 @@ package struct RulesVersion: Hashable, Comparable, Sendable {
     package static let volumes = RulesVersion(4)
     /// The swarm's time never jumps, and has a calendar; nodes confirm a new root, and list problems.
     package static let calendar = RulesVersion(5)
+    /// Each update of a job without a schedule starts a run.
+    package static let reruns = RulesVersion(6)
     /// The newest version that this build knows.
-    package static let newest = RulesVersion(5)
+    package static let newest = RulesVersion(6)
 
     package static func < (left: RulesVersion, right: RulesVersion) -> Bool { left.raw < right.raw }
 }

@@ -137,7 +137,10 @@ extension ClusterState {
         let template = TaskTemplate(spec)
         if template != old.template.value { new.template = Shared(template) }
         if !spec.makesSameTasks(as: old.spec) { new.specVersion = stamp.version }
-        if spec.mode?.isJob ?? false, spec != old.spec {
+        // As in Docker, a job runs again with an unchanged spec too.
+        let runsAgain =
+            rulesVersion >= .reruns && spec.annotations.labels[ServiceLabel.schedule] == nil
+        if spec.mode?.isJob ?? false, runsAgain || spec != old.spec {
             new.jobStatus = JobStatus()
             new.jobStatus?.iteration = stamp.version
             new.jobStatus?.lastExecution = stamp.time

@@ -12,6 +12,11 @@ objects() {
 }
 listed() { jq -r ".$1[] | \"\\(.kind) \\(.name)\"" "$work/plan" | sort; }
 is_removed() { docker stack rm s; [ -z "$(objects)" ]; }
+starting() { jq -r '(.started + .restarted)[], .unplaced[].task | split(".")[0]' "$work/plan" | sort -u; }
+unscheduled_jobs() {
+    docker stack services -q s | xargs docker service inspect |
+        jq -r '.[] | select(.JobStatus and (.Spec.Labels["waggle.schedule"] | not)).Spec.Name' | sort
+}
 planned() { plan --json "$@" > "$work/plan"; }
 
 docker network create -d overlay public > /dev/null
@@ -24,12 +29,16 @@ for file in "${stacks[@]}"; do
     check "which changes nothing" test -z "$(objects)"
     check "it is deployed" docker "${words[@]}"
     check "with the objects of the plan" diff <(listed created) <(objects)
-    check "a second plan is empty" prints '^No changes' plan "${words[@]}"
+    planned "${words[@]}" || true
+    check "a second plan changes no object" jq -e '.created + .changed + .removed + .refused == []' "$work/plan"
+    check "and only starts the jobs without a schedule" diff <(unscheduled_jobs) <(starting)
+    starting >> "$work/jobs"
     before=$(objects)
     exits 5 planned stack rm s
     check "the plan of its removal has them all" diff <(listed removed) - <<< "$before"
     eventually "it is removed" is_removed
 done
+check "some of these stacks have such a job" test -s "$work/jobs"
 
 export TOKEN=first-password REPLICAS=3 NODE=node1 MEMORY=4M
 words=(stack deploy --resolve-image never -c stack.yml shop)
@@ -55,7 +64,12 @@ eventually "restarts the tasks of the plan" as_planned
 check "a second plan is empty" prints '^No changes' plan "${words[@]}"
 MEMORY=9999G
 check "a task that fits no node is named" prints 'shop_web.1 would wait: no suitable node \(insufficient resources' exits 5 plan "${words[@]}"
-check "so is a refusal" refuses '! refused: .*waggle.image' plan service update --label-add waggle.image=x shop_web
+escape=(service update --label-add $'note=\e[2J' shop_web)
+check "a label's control character is escaped" prints 'note: \(not set\) -> .*\[2J' exits 5 plan "${escape[@]}"
+check "and never printed" not grep -q $'\e' <(plan "${escape[@]}")
+exits 5 planned "${escape[@]}"
+check "but JSON has the exact text" jq -e '.changed[0].fields | any(.new == "\u001b[2J")' "$work/plan"
+check "a refusal is named" refuses '! refused: .*waggle.image' plan service update --label-add waggle.image=x shop_web
 check "a drain lists the task that finds no other node" prints 'shop_db.1 would wait' exits 5 plan node update --availability drain node2
 check "docker's own options are refused" refuses 'expected a command of stack' plan -- --host "$DOCKER_HOST" stack rm shop
 DOCKER_CONTEXT=elsewhere check "a context does not count" exits 5 plan stack rm shop
