@@ -18,6 +18,7 @@ import Waiting
 final class TestHost: ServingHost, NodeNetworks {
     let environment: RouteEnvironment
     let problem: String? = nil
+    let routed = Watched([CIDR]())
     let routes = Watched(UpstreamRoutes(defaults: []))
     let listed = Watched([NodeProblem]())
     private let simulated = SimulatedNetworks()
@@ -46,6 +47,7 @@ final class TestHost: ServingHost, NodeNetworks {
     func release() {}
     func nameProblems() -> [NodeProblem] { listed.value }
     func networkProblems(isThorough: Bool) -> [NodeProblem] { [] }
+    func routedSubnets() -> [CIDR] { routed.value }
     func gossipMembers() -> [IPAddress: GossipNote]? { [:] }
 
     func readMachine(directories: [String], address: IPAddress?) -> MachineState {

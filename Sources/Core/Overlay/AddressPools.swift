@@ -48,6 +48,12 @@ package enum AddressPools {
         }
     }
 
+    /// The routes that lead into one of the pools, the widest first.
+    package static func routes(_ all: [CIDR], into pools: [CIDR]) -> [CIDR] {
+        Set(specific(all).filter { pools.contains(where: $0.overlaps) })
+            .sorted { ($0.prefixBits, $0.network) < ($1.prefixBits, $1.network) }
+    }
+
     /// The routes that are not part of a default route.
     static func specific(_ routes: [CIDR]) -> [CIDR] {
         routes.filter { $0.prefixBits >= routeBitsMin }

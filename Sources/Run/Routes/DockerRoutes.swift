@@ -188,6 +188,9 @@ extension LocalNode {
         var node = await node()
         node.machine.apiVersion = engine.versions.upperBound
         if request.method == "POST" { node.socketDirectories = environment.socket.directories }
+        if request.route == .createNetwork, node.membership == .manager {
+            node.routes = await routes()
+        }
         if request.route == .info {
             node.problems = await problems(of: node, isThorough: false).map(\.text)
         }

@@ -1,3 +1,4 @@
+package import Base
 package import Tasks
 package import Transfers
 package import Agent
@@ -18,6 +19,8 @@ package protocol LocalNode: AnyObject, Sendable {
     func node() async -> DockerNode
     /// The node's list of problems; `isThorough`: whether to read the machine's routes now.
     func problems(of node: DockerNode, isThorough: Bool) async -> [NodeProblem]
+    /// The destinations of the machine's routes now.
+    func routes() async -> [CIDR]
     /// Creates, joins, changes or leaves a swarm.
     func execute(_ order: SwarmOrder) async -> DockerReply
 }

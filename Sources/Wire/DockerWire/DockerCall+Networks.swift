@@ -1,4 +1,5 @@
 import JSONWire
+import Overlay
 package import SwarmCore
 
 /// `/networks`: those of the swarm, joined with the container engine's.
@@ -172,6 +173,10 @@ extension DockerCall {
         let warning = (SpecWarnings.network(fields) + spec.ignoredOptions).joined(separator: "\n")
         // `inspect` shows it, but the swarm chooses the numbers.
         spec.driver?.options[Network.numbersOption] = nil
+        if spec.isOverlay {
+            let pools = state.cluster?.value.addressPools ?? []
+            spec.routedSubnets = AddressPools.routes(node.routes, into: pools)
+        }
         let created: JSONValue = ["Id": .string("\(id)"), "Warning": .string(warning)]
         return .propose([.createNetwork(id, spec)]) {
             Self.reply($0, or: .json(created, status: 201))

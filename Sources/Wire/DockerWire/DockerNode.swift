@@ -1,3 +1,4 @@
+package import Base
 package import SwarmCore
 
 /// What the node that answers knows about itself.
@@ -65,6 +66,8 @@ package struct DockerNode: Sendable {
     package var problem = ""
     /// Why this member cannot run tasks; empty if it can.
     package var taskProblem = ""
+    /// The destinations of the machine's routes; only a new network needs them.
+    package var routes: [CIDR] = []
     /// The node's list of problems; only `docker info` needs it.
     package var problems: [String] = []
     /// Why this manager has little room for its Raft log; empty if it has enough.

@@ -100,7 +100,11 @@ package struct Allocator: Sendable {
         let hasV4 = configs.contains { CIDR(loose: $0.subnet).map { !$0.network.isV6 } ?? false }
         if !hasV4 {
             guard let cluster = state.cluster?.value,
-                let block = draft.nextBlock(of: cluster.addressPools, bits: cluster.subnetBits)
+                let block = draft.nextBlock(
+                    of: cluster.addressPools,
+                    bits: cluster.subnetBits,
+                    besides: network.spec.routedSubnets
+                )
             else {
                 return .failure(
                     lack(.noFreeSubnet, "no free subnet in the cluster's address pools")

@@ -45,6 +45,8 @@ extension SwarmHost: ServingHost {
             + networks.tasks.gates.problems.map { NodeProblem(.node, $0) }
     }
 
+    func routedSubnets() async throws -> [CIDR] { try await DataPlane().routes() }
+
     private static func portProblem(_ problem: OverlayProblem) -> NodeProblem {
         let number: UInt16 = if case .port(let port) = problem.subject { port.number } else { 0 }
         return NodeProblem(.mesh, "\(problem)", port: number)

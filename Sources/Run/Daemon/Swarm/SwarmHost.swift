@@ -68,7 +68,7 @@ final class SwarmHost: NodeHost {
     }
 
     func chooseSubnets(bits: Int) async throws -> (pools: [CIDR], gateway: CIDR?) {
-        let routes = try await DataPlane().routes()
+        let routes = try await routedSubnets()
         var choice = await around.engine.gatewayChoice(within: .seconds(1))
         choice.configured = around.overlay.value.gatewaySubnet
         // The gateway bridge takes a subnet that the networks must not get.

@@ -1,3 +1,4 @@
+import Base
 import Tasks
 import Agent
 import ClusterPort
@@ -22,6 +23,8 @@ protocol ServingHost: NodeHost, ExaminedHost {
     var networkParts: RunningParts { get }
     func nameProblems() async -> [NodeProblem]
     func networkProblems(isThorough: Bool) async -> [NodeProblem]
+    /// The destinations of the machine's routes.
+    func routedSubnets() async throws -> [CIDR]
 }
 
 /// This node's part in a swarm, for the daemon and its routes.
@@ -61,6 +64,18 @@ final class SwarmService<Machine: ServingHost>: LocalNode {
         driver.published.values().map { _ -> ManagerParts in
             let parts = self.running
             return (parts.manager, parts.member)
+        }
+    }
+
+    func routes() async -> [CIDR] {
+        do {
+            return try await host.routedSubnets()
+        } catch {
+            environment.logger.warning(
+                "cannot read the machine's routes; a new network may overlap them",
+                metadata: ["why": "\(error)"]
+            )
+            return []
         }
     }
 

@@ -49,7 +49,21 @@ package struct IPAMState: Equatable, Sendable {
 
     /// Returns the next free block of the cluster's pools after the last allocated one,
     /// round-robin.
-    func nextBlock(of pools: [CIDR], bits: Int) -> CIDR? {
+    ///
+    /// It overlaps one of `routed` only if all free blocks do.
+    func nextBlock(of pools: [CIDR], bits: Int, besides routed: [CIDR]) -> CIDR? {
+        var draft = self
+        for block in routed {
+            // The map holds no block inside another.
+            while let taken = draft.takenBlock(overlapping: block), !taken.contains(block) {
+                draft.blocks[taken] = nil
+            }
+            if draft.takenBlock(overlapping: block) == nil { draft.blocks[block] = NetworkID.none }
+        }
+        return draft.nextBlock(of: pools, bits: bits) ?? nextBlock(of: pools, bits: bits)
+    }
+
+    private func nextBlock(of pools: [CIDR], bits: Int) -> CIDR? {
         let start = pools.firstIndex { pool in lastBlock.map { pool.contains($0) } ?? false }
         for turn in 0...pools.count {
             guard !pools.isEmpty else { return nil }
