@@ -127,6 +127,60 @@ struct SwarmLockTests {
         }
     }
 
+    @Test("old logs follow each key, also those that an earlier version has left behind")
+    func oldLogs() async throws {
+        try await withNode(Self.configuration("127.77.0.18")) { node in
+            let (files, folder) = (FileManager.default, "\(node.stateDirectory)/cluster")
+            func logs() throws -> [String] {
+                try files.contentsOfDirectory(atPath: folder).filter { $0.hasPrefix("log.") }
+            }
+            func opens(_ log: String, _ key: String) async throws -> Bool {
+                let file = node.folder.file("key")
+                try Data(key.utf8).write(to: URL(filePath: file))
+                let option = key == "" ? "" : " --unlock-key-file \(file)"
+                return try await node.waggle("journal dump \(folder)/\(log) --reveal\(option)")
+                    .status == 0
+            }
+            try await Self.begin(on: node, isLocked: false)
+            try await Self.begin(on: node, isLocked: false, continues: true)
+            let old = try #require(try logs().first)
+            let keyFile = URL(filePath: "\(folder)/\(old)/key")
+            var earlier = [try Data(contentsOf: keyFile)]
+            #expect(try await opens(old, ""))
+            var key = ""
+            for replacesKey in [false, true] {
+                try await Self.update(node, isLocked: true, replacesKey: replacesKey)
+                #expect(try await !opens(old, key))
+                key = try await Self.key(node)
+                #expect(try await opens(old, key))
+                if !replacesKey { earlier.append(try Data(contentsOf: keyFile)) }
+            }
+            // The file as it was before the lock, and before the new key.
+            for bytes in earlier {
+                try await node.end(SIGKILL)
+                try bytes.write(to: keyFile)
+                try await node.up()
+                #expect(try await Self.unlock(node, key) == 200)
+                #expect(try await eventually { try Data(contentsOf: keyFile) != bytes })
+                #expect(try await opens(old, key))
+                #expect(try await !opens(old, ""))
+            }
+            try await Self.update(node, isLocked: false)
+            #expect(try await opens(old, ""))
+
+            func isNamed() async throws -> Bool {
+                try await node.look("status")["problems"].texts.contains { $0.contains(old) }
+            }
+            try Data("damaged".utf8).write(to: keyFile)
+            try await Self.update(node, isLocked: true)
+            #expect(try await isNamed())
+            try earlier[0].write(to: keyFile)
+            #expect(try await !isNamed())
+            #expect(try await !opens(old, ""))
+            #expect(try logs() == [old])
+        }
+    }
+
     @Test("a locked manager can leave; an unlocked one continues alone and stays locked")
     func ends() async throws {
         try await withNode(Self.configuration("127.77.0.7")) { node in

@@ -10,6 +10,12 @@ import Synchronization
 /// The unlock key that a manager's files need; nil while they need none, or it is not known.
 package final class UnlockKey: Sendable {
     private let bytes = Mutex<[UInt8]?>(nil)
+    /// The keys that this process has known, which old logs may still need.
+    let earlier = Mutex<Set<[UInt8]>>([])
+    /// The old logs that the keys of the current one do not open; finding that out reads them whole.
+    let foreignLogs = Mutex<Set<String>>([])
+    /// Whether the lock may miss an old log.
+    let hasOpenLogs = Atomic(false)
 
     /// The bytes of a key as `docker` prints it; nil for other text.
     package static func read(_ text: String) -> [UInt8]? { Cluster.unlockKey(from: text) }
@@ -20,7 +26,10 @@ package final class UnlockKey: Sendable {
 
     /// Keeps the key while `body` reads or changes the files.
     func hold<Result: Sendable>(_ body: (inout [UInt8]?) throws -> Result) rethrows -> Result {
-        try bytes.withLock { try body(&$0) }
+        try bytes.withLock { key in
+            if let key { earlier.withLock { _ = $0.insert(key) } }
+            return try body(&key)
+        }
     }
 }
 
@@ -113,6 +122,8 @@ extension SwarmFolder {
     /// Makes the files need this unlock key, or none; also completes what a crash interrupted.
     package func lock(with new: [UInt8]?) throws {
         try unlockKey.hold { unlockKey in
+            // First, so that after a crash the key that opens the current log still leads to them.
+            _ = lockOldLogs(with: new, current: unlockKey)
             if new != unlockKey {
                 let disk = try DirectoryDisk(sharing: log)
                 if let keys = try JournalFiles.keys(disk, unlockKey: unlockKey) {

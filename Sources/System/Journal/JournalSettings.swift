@@ -85,9 +85,9 @@ package struct JournalBatch: Hashable, Sendable {
 }
 
 /// Names in a journal's folder.
-enum JournalPath {
-    static let node = "node.id"
-    static let key = "key"
+package enum JournalPath {
+    package static let node = "node.id"
+    package static let key = "key"
     static let reserve = "reserve"
     static let log = "wal"
     static let snapshots = "snap"

@@ -60,6 +60,7 @@ extension SwarmService {
         if status.parts != nil { all += await host.networkProblems(isThorough: isThorough) }
         all += membershipProblems(node, status) + status.lasting
         if settings.folder.isHeld { all.append(NodeProblem(.swarm, SwarmFolder.holdReason)) }
+        all += settings.folder.lockProblems.map { NodeProblem(.swarm, $0) }
         if let text = node.containers.assignment.gateProblem {
             all.append(NodeProblem(.node, text))
         }
