@@ -266,8 +266,8 @@ let package = Package(
             name: "Tasks",
             dependencies: [
                 "Agent", "Base", "DataPlane", "DockerWire", "Gate", "JSONWire", "LinuxSystem",
-                "Manager", "Names", "Node", "NodeStore", "Overlay", "SwarmCore", "Transfers",
-                "Waiting", deque, logging,
+                "Manager", "Names", "Node", "NodeStore", "OpenSSL", "Overlay", "SwarmCore",
+                "Transfers", "Waiting", deque, logging,
             ],
             path: "Sources/Run/Tasks",
             swiftSettings: house

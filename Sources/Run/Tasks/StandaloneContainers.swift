@@ -220,7 +220,12 @@ package final class StandaloneContainers: Sendable {
             owner = try await engine.get("/containers/\(pause)/json")
         }
         let namespace = ContainerNamespace(owner)
+        let isNew = !plane.tables.containers.contains { $0.id == OverlayID(id) && !$0.hasEnded }
         var setup = namespace.setup(of: container, isJoining: entry.joins > 0)
+        // The container may have its own resolver by now, as VPN clients do.
+        let isStarting = gates.isWaiting(pid)
+        let isEdited = !isStarting && EngineResolvConf(of: container, by: engine)?.isChanged == true
+        if isEdited, isNew || entry.record.setup.resolvConf == nil { setup.resolvConf = nil }
         // Without any network it has no way out either.
         if entry.record.connections.isEmpty { setup.engineNetworks = .routed }
         if setup.engineNetworks != .routed {
@@ -237,14 +242,19 @@ package final class StandaloneContainers: Sendable {
             content.entries[id] = entry
         }
         try await save()
+        var paths = NameFiles.Paths(in: pid, setsResolver: PauseContainer.isOne(pid))
         if engine.isPodman, entry.record.isManaged {
             // Its files may have the addresses of an earlier run.
-            try await gates.names.write(for: id, like: namespace.settings, engine)
-            return gates.names.paths(of: id)
+            if isNew || isStarting {
+                try await gates.names.write(for: id, like: namespace.settings, engine)
+            }
+            guard let own = gates.names.paths(of: id) else { return nil }
+            paths = own
+        } else if entry.record.hasGate {
+            paths = NameFiles.Paths(of: container, by: engine)
         }
-        return entry.record.hasGate
-            ? NameFiles.Paths(of: container, by: engine)
-            : NameFiles.Paths(in: pid, setsResolver: PauseContainer.isOne(pid))
+        if isEdited || engine.isPodman && !isNew && !isStarting { paths.resolvConf = nil }
+        return paths
     }
 
     private static func port(

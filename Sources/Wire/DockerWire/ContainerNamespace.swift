@@ -39,9 +39,12 @@ package struct ContainerNamespace: Sendable {
         setup.exposed = Set(exposed).sorted()
         let isRouted = isJoining || networks.contains { $0.value["Gateway"].isSet }
         setup.engineNetworks = isRouted ? .routed : networks.isEmpty ? .absent : .closed
-        setup.hasEngineResolver = isJoining || networks.contains { $0.key != "bridge" }
-        if owner["Id"] == container["Id"], GateLabel(of: container) == nil, !setup.hasEngineResolver
-        {
+        let hasOwnFile = owner["Id"] == container["Id"] && GateLabel(of: container) == nil
+        // Such a file has to be dockerd's again before it starts its resolver; other containers keep
+        // their upstreams until that answers.
+        setup.hasEngineResolver =
+            isJoining && hasOwnFile || networks.contains { $0.key != "bridge" }
+        if hasOwnFile, !setup.hasEngineResolver {
             setup.resolvConf = container["ResolvConfPath"]?.stringValue.flatMap {
                 $0 == "" ? nil : $0
             }

@@ -154,6 +154,7 @@ struct StandaloneRoutes: Sendable {
             try await connectLocal(wanted, record, isConnecting: isConnecting)
         } else if let record, let known, !isConnecting {
             try await disconnect(known.task, of: record.id)
+            if record.setup.resolvConf != nil { try await keepResolver(of: container) }
         } else if known == nil, isConnecting {
             try await connect(try connection(wanted), record ?? Self.record(of: container))
         } else if isConnecting {
@@ -215,6 +216,19 @@ struct StandaloneRoutes: Sendable {
         }
     }
 
+    /// Leaves a container its resolver after its last overlay if its own edit of resolv.conf still names that.
+    private func keepResolver(of container: JSONValue) async throws {
+        guard containers.byContainer[container["Id"]?.stringValue ?? ""] == nil,
+            container["State"]?["Running"] == true,
+            EngineResolvConf(of: container, by: try await containers.engine())?.namesResolver
+                == true
+        else { return }
+        try await containers.change(
+            try await containers.add(Self.record(of: container)),
+            rewires: true
+        )
+    }
+
     /// The engine gets the default route, the published ports and the names `ethN` before it
     /// connects one of its own networks, and gives them back with its last one.
     private func connectLocal(
@@ -236,7 +250,15 @@ struct StandaloneRoutes: Sendable {
         try await proxy.checkPause(of: record)
         do {
             try await containers.change(record.id, rewires: true) { $0.joins += 1 }
-            try await join(network, record)
+            let engine = try await containers.engine()
+            let file = await proxy.inspect(record.pause ?? record.container).flatMap {
+                $0["State"]?["Running"] == true ? EngineResolvConf(of: $0, by: engine) : nil
+            }
+            if let file {
+                try await file.whileHidden { try await join(network, record) }
+            } else {
+                try await join(network, record)
+            }
         } catch {
             try? await containers.change(record.id, rewires: true) { $0.joins -= 1 }
             throw error
