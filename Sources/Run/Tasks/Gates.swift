@@ -107,6 +107,16 @@ package final class Gates: Sendable {
         }
     }
 
+    /// Removes the file that makes standalone containers wait, unless the engine still has such a container.
+    func removePresence(in engine: EngineClient) async throws {
+        let listed = try await engine.get("/containers/json?all=true").arrayValue ?? []
+        let isNeeded = listed.contains {
+            GateLabel(of: $0) != nil && $0["Labels"]?[ContainerLabel.task] == nil
+        }
+        let file = String(folder.dropLast("gate".count) + GateRequest.presenceFile)
+        if !isNeeded { try FileManager.default.removeItem(atPath: file) }
+    }
+
     /// Returns the engine's path of the file.
     private func install(
         _ program: GateRequest.Program,

@@ -180,8 +180,10 @@ package final class StandaloneContainers: Sendable {
         tell { content in
             for id in content.entries.keys { content.entries[id]?.isLeaving = true }
         }
-        if content.value.engine == nil { return }
+        guard let engine = content.value.engine else { return }
         _ = await wait { $0.entries.isEmpty ? true : nil }
+        // If the engine does not answer, a container may still need the file.
+        try? await gates.removePresence(in: engine)
     }
 
     // MARK: For `Work`
