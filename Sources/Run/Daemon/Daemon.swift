@@ -219,7 +219,7 @@ package struct Daemon: Sendable {
             observer.isOptional = !configuration.metrics.isExplicit
             listeners.append(observer)
         }
-        let server = try await APIServer.bind(listeners, limits: limits)
+        let server = try await APIServer.bind(listeners, limits: limits) { Heap.giveBack() }
         if let listen = configuration.metrics.listen, server.addresses.isEmpty {
             logger.warning(
                 "no metrics: the default address is already in use; set metrics.listen",

@@ -5,7 +5,7 @@ import Synchronization
 /// Passes what arrives in a call from the connection's thread to the tasks that use the call.
 final class CallPipe: Sendable {
     /// The sender has to wait while more bytes than this are unread.
-    private static let bytesMax = 1 << 20
+    private let bytesMax: Int
     /// What a frame costs beside its text, so that empty frames are bounded too.
     private static let frameBytes = 64
 
@@ -22,6 +22,9 @@ final class CallPipe: Sendable {
 
     private let state = Mutex(State())
 
+    /// `isLog`: a manager may read thousands of logs at once, so each holds less.
+    init(isLog: Bool = false) { bytesMax = isLog ? 128 << 10 : 1 << 20 }
+
     var hasEnded: Bool { state.withLock { $0.end != nil } }
 
     /// Adds frames; returns false if the next ones have to wait.
@@ -35,7 +38,7 @@ final class CallPipe: Sendable {
                     state.bytes += frame.text.count + Self.frameBytes
                 }
             }
-            if state.bytes > Self.bytesMax { state.isFull = true }
+            if state.bytes > bytesMax { state.isFull = true }
             return !state.isFull
         }
     }
@@ -54,7 +57,7 @@ final class CallPipe: Sendable {
             let frames = Array(state.frames.prefix(count))
             state.frames.removeFirst(frames.count)
             for frame in frames { state.bytes -= frame.text.count + Self.frameBytes }
-            let isDrained = state.isFull && state.bytes <= Self.bytesMax / 2
+            let isDrained = state.isFull && state.bytes <= bytesMax / 2
             if isDrained { state.isFull = false }
             return (frames, isDrained)
         }

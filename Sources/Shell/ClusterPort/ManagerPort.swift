@@ -130,7 +130,7 @@ package final class ManagerPort: Sendable {
     /// Calls the node of a task.
     package func call(about task: TaskID, _ query: LogQuery) -> NodeCall {
         let id = LogID(high: KernelRandom.uint64(), low: KernelRandom.uint64())
-        let pipe = CallPipe()
+        let pipe = CallPipe(isLog: query.purpose == .log)
         if !inbox.post(.wantLog(id, task, query, pipe)) {
             counters.add(.refusedLogs)
             pipe.end(.busy)

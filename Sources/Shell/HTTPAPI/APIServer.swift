@@ -12,6 +12,10 @@ package struct APILimits: Sendable, Hashable {
     package var headBytesMax = 16 << 10
     /// Maximum size of a request's body.
     package var bodyBytesMax = APILimits.bodyBytesMaxDefault
+    /// Maximum size of the bodies of all requests together; further large ones get a 503.
+    package var allBodyBytesMax = 2 * APILimits.bodyBytesMaxDefault
+    /// Maximum bytes that wait for all clients that do not read; beyond it, some are disconnected.
+    package var allUnreadBytesMax = 64 << 20
     /// Maximum open connections; further ones get a 503 and are closed.
     package var connectionCountMax = 256
     /// Time for a connection above the limit to send its request.
@@ -109,12 +113,15 @@ package final class APIServer: Sendable {
 
     /// Opens all listeners that are not optional, or none.
     ///
+    /// `onRelease` is called after clients have freed much memory.
+    ///
     /// Throws: `APIServerError` when a listener cannot be opened.
     package static func bind(
         _ listeners: [APIListener],
-        limits: APILimits = APILimits()
+        limits: APILimits = APILimits(),
+        onRelease: @escaping @Sendable () -> Void = {}
     ) async throws(APIServerError) -> APIServer {
-        var parts = Parts(limits: limits)
+        var parts = Parts(limits: limits, onRelease: onRelease)
         for listener in listeners {
             do {
                 try await parts.open(listener, limits: limits)
@@ -159,8 +166,8 @@ private struct Parts {
     let connections: HTTPConnections
     let tasks = HTTPTasks()
 
-    init(limits: APILimits) {
-        connections = HTTPConnections(loop: threads.next(), limits: limits)
+    init(limits: APILimits, onRelease: @escaping @Sendable () -> Void) {
+        connections = HTTPConnections(loop: threads.next(), limits: limits, onRelease: onRelease)
     }
 
     mutating func open(
@@ -240,7 +247,8 @@ private struct Parts {
                             limits,
                             rawSwitch: rawSwitch,
                             handler: handler,
-                            tasks: tasks
+                            tasks: tasks,
+                            memory: connections.memory.value
                         ),
                     ])
                 }

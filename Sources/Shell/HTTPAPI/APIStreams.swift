@@ -156,6 +156,8 @@ package struct APIOutput: Sendable {
     let send: Sender
     /// Closes the connection.
     let close: @Sendable () -> Void
+    /// Tells the server how much more, or less, the handler may hold while the client does not read.
+    package let addBacklog: @Sendable (_ bytes: Int) -> Void
 
     /// Sends the bytes at once, and returns when the system has taken them.
     ///

@@ -9,6 +9,9 @@ extension HTTPConnection {
     /// client that has exited looks.
     private static let halfClosedPause = TimeAmount.seconds(1)
 
+    /// What the source of a stream is taken to hold while its client does not read.
+    private static let sourceBytes = 256 << 10
+
     /// What the task of the current request may do with this connection, from any thread.
     func callbacks(_ context: ChannelHandlerContext) -> HTTPExchange.Callbacks {
         let me = NIOLoopBound((self, context), eventLoop: context.eventLoop)
@@ -45,7 +48,8 @@ extension HTTPConnection {
                         return connection.stream(parts, context)
                     }
                 },
-                close: { channel.close(promise: nil) }
+                close: { channel.close(promise: nil) },
+                addBacklog: { bytes in me.eventLoop.execute { me.value.0.addBacklog(bytes) } }
             )
         )
     }
@@ -87,7 +91,23 @@ extension HTTPConnection {
         timer?.cancel()
         let written = context.writeAndFlush(parts) { wrapOutboundOut(.body(.byteBuffer($0))) }
         written.assumeIsolated().whenComplete { _ in self.limitPause(context) }
+        return counting(parts, until: written, context.channel)
+    }
+
+    /// Counts parts as unread until they are written.
+    private func counting(
+        _ parts: [ByteBuffer],
+        until written: EventLoopFuture<Void>,
+        _ channel: any Channel
+    ) -> EventLoopFuture<Void> {
+        let bytes = parts.reduce(Self.sourceBytes) { $0 + $1.readableBytes }
+        memory.hold(bytes + backlogBytes, for: channel)
+        written.assumeIsolated().whenComplete { _ in self.memory.hold(0, for: channel) }
         return written
+    }
+
+    private func addBacklog(_ bytes: Int) {
+        if case .streaming = phase { backlogBytes += bytes }
     }
 
     private func end(_ isComplete: Bool, _ context: ChannelHandlerContext) {
@@ -100,14 +120,18 @@ extension HTTPConnection {
         phase = .raw(task)
         let channel = context.channel
         let loop = context.eventLoop
-        let bound = NIOLoopBound(rawSwitch, eventLoop: loop)
+        let me = NIOLoopBound(self, eventLoop: loop)
         return APIOutput(
             send: { parts in
                 loop.flatSubmit {
-                    bound.value.send(parts) ?? loop.makeFailedFuture(APIConnectionLost())
+                    me.value.rawSwitch.send(parts).map {
+                        me.value.counting(parts, until: $0, channel)
+                    }
+                        ?? loop.makeFailedFuture(APIConnectionLost())
                 }
             },
-            close: { channel.close(promise: nil) }
+            close: { channel.close(promise: nil) },
+            addBacklog: { _ in }
         )
     }
 

@@ -37,6 +37,11 @@ final class HTTPConnection: ChannelDuplexHandler {
     let rawSwitch: RawSwitch
     private let handler: APIExchangeHandler
     private let tasks: HTTPTasks
+    let memory: ClientMemory
+    /// The size of the current request's body.
+    private var bodyBytes = 0
+    /// What the handler of a stream holds for the client, beside the part that is being written.
+    var backlogBytes = 0
     var phase = Phase.idle
     var closeAfterResponse = false
     /// Whether the client has closed its sending side.
@@ -51,8 +56,10 @@ final class HTTPConnection: ChannelDuplexHandler {
         _ limits: APILimits,
         rawSwitch: RawSwitch,
         handler: APIExchangeHandler,
-        tasks: HTTPTasks
+        tasks: HTTPTasks,
+        memory: ClientMemory
     ) {
+        self.memory = memory
         self.limits = limits
         self.rawSwitch = rawSwitch
         self.handler = handler
@@ -72,6 +79,7 @@ final class HTTPConnection: ChannelDuplexHandler {
         case .idle, .receiving, .closing: break
         }
         upload?.breakOff()
+        release(context)
         phase = .closing
         timer?.cancel()
         context.fireChannelInactive()
@@ -92,6 +100,12 @@ final class HTTPConnection: ChannelDuplexHandler {
             guard body.readableBytes + part.readableBytes <= limits.bodyBytesMax else {
                 refuse(context, tooLarge)
                 return
+            }
+            guard resizeBody(to: body.readableBytes + part.readableBytes) else {
+                return refuse(
+                    context,
+                    .failure(503, "too many large requests at once; try again later")
+                )
             }
             body.writeImmutableBuffer(part)
             phase = .receiving(head, body: body, since: since)
@@ -192,6 +206,19 @@ final class HTTPConnection: ChannelDuplexHandler {
         return request
     }
 
+    private func resizeBody(to bytes: Int) -> Bool {
+        guard memory.resizeBody(from: bodyBytes, to: bytes) else { return false }
+        bodyBytes = bytes
+        return true
+    }
+
+    /// Notes that the request and its response are over.
+    private func release(_ context: ChannelHandlerContext) {
+        _ = resizeBody(to: 0)
+        backlogBytes = 0
+        memory.hold(0, for: context.channel)
+    }
+
     private var tooLarge: APIResponse {
         .failure(413, "the body is larger than \(limits.bodyBytesMax) bytes")
     }
@@ -274,6 +301,7 @@ final class HTTPConnection: ChannelDuplexHandler {
         }
         let me = NIOLoopBound((self, context), eventLoop: context.eventLoop)
         let later = rest
+        memory.hold(rest.capacity, for: context.channel)
         context.writeAndFlush(part).whenSuccess {
             // Continue through the event loop; direct recursion would grow the stack with each
             // part.
@@ -288,6 +316,7 @@ final class HTTPConnection: ChannelDuplexHandler {
     func finish(_ context: ChannelHandlerContext) {
         let closes = closeAfterResponse
         if closes { dropUpload() }
+        release(context)
         // The handler may have left a body unread.
         if gate.open() { context.read() }
         // Change the phase before writing the end, which lets the next pipelined request in.
@@ -300,6 +329,7 @@ final class HTTPConnection: ChannelDuplexHandler {
     /// Rejects an invalid or oversized request and closes the connection.
     private func refuse(_ context: ChannelHandlerContext, _ response: APIResponse) {
         phase = .closing
+        release(context)
         closeAfterResponse = true
         startTimer(context)
         context.write(wrapOutboundOut(.head(responseHead(response, to: nil))), promise: nil)

@@ -3,10 +3,15 @@ import NIOCore
 /// The server's open connections; only the event loop accesses them.
 final class HTTPConnections: Sendable {
     let loop: any EventLoop
+    let memory: NIOLoopBoundBox<ClientMemory>
     private let limits: APILimits
     private let open: NIOLoopBoundBox<[ObjectIdentifier: any Channel]>
 
-    init(loop: any EventLoop, limits: APILimits) {
+    init(loop: any EventLoop, limits: APILimits, onRelease: @escaping @Sendable () -> Void) {
+        memory = .makeBoxSendingValue(
+            ClientMemory(limits, on: loop, onRelease: onRelease),
+            eventLoop: loop
+        )
         self.loop = loop
         self.limits = limits
         open = NIOLoopBoundBox.makeBoxSendingValue([:], eventLoop: loop)

@@ -12,7 +12,7 @@ final class LogOutbox: Sendable {
         var isClosed = false
     }
 
-    private static let bytesMax = 1 << 20
+    private static let bytesMax = 64 << 10
 
     private let state = Mutex(State())
     /// An element for bytes that no write has taken yet.
@@ -26,7 +26,7 @@ final class LogOutbox: Sendable {
     /// Adds whole lines, and waits while the client is far behind.
     func add(_ line: [UInt8]) async {
         let (isFirst, isFull) = state.withLock { state in
-            defer { state.bytes += line }
+            defer { if !state.isClosed { state.bytes += line } }
             return (state.bytes.isEmpty, state.bytes.count >= Self.bytesMax)
         }
         if isFirst { signal.yield() }

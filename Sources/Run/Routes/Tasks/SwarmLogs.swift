@@ -13,6 +13,9 @@ import Waiting
 ///
 /// While a client follows a service, its new tasks join the stream.
 struct SwarmLogs: Sendable {
+    /// What waits of each task's log while the client does not read.
+    private static let backlogBytes = 512 << 10
+
     let swarm: any LocalNode
     let manager: any LocalManager
     let request: LogRequest
@@ -23,7 +26,7 @@ struct SwarmLogs: Sendable {
             let outbox = LogOutbox()
             try await withThrowingDiscardingTaskGroup { group in
                 group.addTask {
-                    await copyAll(to: outbox)
+                    await copyAll(to: outbox, output)
                     outbox.end()
                 }
                 group.addTask { try await outbox.write(to: output) }
@@ -34,13 +37,17 @@ struct SwarmLogs: Sendable {
     /// Returns when all logs have ended.
     ///
     /// While a client follows, the server cancels this task when the client disconnects.
-    private func copyAll(to outbox: LogOutbox) async {
+    private func copyAll(to outbox: LogOutbox, _ output: APIOutput) async {
         await withDiscardingTaskGroup { copies in
             var (known, isNew) = (Set<TaskID>(), false)
             for await state in manager.states() {
                 for task in tasks(in: state) where known.insert(task.id).inserted {
                     let follower = LogFollower(request, of: task, isNew: isNew, at: .now)
-                    copies.addTask { await copy(task, follower, to: outbox) }
+                    copies.addTask {
+                        output.addBacklog(Self.backlogBytes)
+                        await copy(task, follower, to: outbox)
+                        output.addBacklog(-Self.backlogBytes)
+                    }
                 }
                 if !request.follows { return }
                 isNew = true
