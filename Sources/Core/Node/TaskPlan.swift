@@ -79,16 +79,17 @@ package struct TaskPlan: Sendable {
     /// The ports that lead to this task alone; the node chooses a number for those without one.
     package var hostPorts: [PortConfig] {
         if isClosed || engineNetworks == .routed { return [] }
+        // An earlier attempt may have told managers of its choice.
         // Unordered: only a plan's ports are; these are an array.
-        return task.template.value.endpoint.ports.filter { $0.mode == .host }
-            .map { port in
-                // An earlier attempt may have told managers of its choice.
-                // Unordered: only a plan's ports are; these are an array.
-                let known = task.status.ports.first {
-                    $0.target == port.target && $0.transport == port.transport
-                }
-                return port.published == 0 ? known ?? port : port
-            }
+        let pairs = task.status.ports.map {
+            (NodePort($0.onNode.transport, UInt16(clamping: $0.target)), $0)
+        }
+        let known = Dictionary(pairs) { first, _ in first }
+        // Unordered: only a plan's ports are; these are an array.
+        return task.template.value.endpoint.ports.filter { $0.mode == .host }.map { port in
+            let target = NodePort(port.onNode.transport, UInt16(clamping: port.target))
+            return port.published == 0 ? known[target] ?? port : port
+        }
     }
 
     package var networks: [OverlayNetwork] { attachments.compactMap { OverlayNetwork($0.network) } }

@@ -6,8 +6,9 @@ extension ClusterState {
     package func homes(of service: String, limit: Int = .max) -> [JSONValue] {
         let user = volumeUser(named: service)
         var copies: [String: [VolumeRecord]] = [:]
-        return volumes.slots(of: service).prefix(limit).flatMap { slot, uses in
-            let mounts = user?.mounts(inSlot: slot) ?? []
+        return volumes.slots(of: service).prefix(limit).flatMap { slot, byName in
+            let uses = byName.map(\.value)
+            let mounts = Dictionary(grouping: user?.mounts(inSlot: slot) ?? [], by: \.name)
             for use in uses where copies[use.name] == nil {
                 copies[use.name] = volumes.records(of: use.name).filter { $0.mark.kind != .current }
             }
@@ -15,7 +16,7 @@ extension ClusterState {
             let rows = Dictionary(
                 grouping: uses.filter { volumes[$0.name, $0.node]?.mark.kind != .remote }
             ) { use in
-                "\(mounts.contains { $0.name == use.name } ? 0 : 1) \(use.awayOn ?? use.node)"
+                "\(mounts[use.name] == nil ? 1 : 0) \(use.awayOn ?? use.node)"
             }
             return rows.sorted { $0.key < $1.key }.map { home(of: $0.value, mounts, copies) }
         }
@@ -23,7 +24,7 @@ extension ClusterState {
 
     private func home(
         of uses: [VolumeUse],
-        _ mounts: [DataMount],
+        _ mounts: [String: [DataMount]],
         _ copies: [String: [VolumeRecord]]
     ) -> JSONValue {
         let node = uses[0].awayOn ?? uses[0].node
@@ -48,7 +49,7 @@ extension ClusterState {
             }
         }
         let isPinned = uses.contains { use in
-            mounts.contains { $0.name == use.name && self.isPinned($0, on: use.node) }
+            mounts[use.name, default: []].contains { self.isPinned($0, on: use.node) }
         }
         return [
             "task": .string(name(of: uses[0].slot)),
@@ -79,9 +80,7 @@ extension ClusterState {
         if let barred = records.first(where: \.mark.isBarred) { return "\(barred.mark.kind)" }
         let isUsed = tasks(in: uses[0].slot).contains { task in
             task.isLive && task.node == id
-                && volumeUser(of: task)?.mounts(inSlot: task.slot).contains {
-                    $0.name == uses[0].name
-                } == true
+                && volumeUser(of: task)?.mount(uses[0].name, inSlot: task.slot) != nil
         }
         return isUsed ? "in use" : "unused"
     }

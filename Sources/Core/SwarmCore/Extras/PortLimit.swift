@@ -48,21 +48,25 @@ extension Assignment {
     /// A task may outlast its port in the service's spec, and with it the label; then its last limit stays.
     func hostLimits(after old: [TaskPortLimit]) -> [TaskPortLimit] {
         var all: [TaskPortLimit] = []
+        let earlier = Dictionary(grouping: old, by: \.task)
         for (id, task) in tasks {
             let template = task.template
-            for port in template.value.endpoint.ports where port.mode == .host {
-                func blocks(in limits: [PortLimit]) -> [CIDR]? {
-                    limits.first { $0.port == port.published }?.blocks
-                }
+            let ports = template.value.endpoint.ports.filter { $0.mode == .host }
+            if ports.isEmpty { continue }
+            func byPort(_ limits: [PortLimit]) -> [UInt32: [CIDR]] {
+                Dictionary(limits.map { ($0.port, $0.blocks) }) { first, _ in first }
+            }
+            let service = task.service.flatMap { services[$0] }
+            let openings = Set(service?.ports.map(\.opening) ?? [])
+            let current = byPort(service?.limits ?? [])
+            let own = byPort(template.value.serviceAnnotations.portLimits)
+            let last = Dictionary((earlier[id] ?? []).map { ($0.port, $0.blocks) }) { first, _ in
+                first
+            }
+            for port in ports {
                 let found =
-                    if let service = task.service.flatMap({ services[$0] }),
-                        service.ports.contains(where: { $0.opening == port.opening })
-                    {
-                        blocks(in: service.limits)
-                    } else {
-                        old.first { $0.task == id && $0.port == port }?.blocks
-                            ?? blocks(in: template.value.serviceAnnotations.portLimits)
-                    }
+                    openings.contains(port.opening)
+                    ? current[port.published] : last[port] ?? own[port.published]
                 if let found { all.append(TaskPortLimit(task: id, port: port, blocks: found)) }
             }
         }

@@ -31,7 +31,7 @@ extension ServicePlan {
         var (slot, taken) = (UInt64(0), places.map(\.slot)[...])
         // Their numbers may have gaps, and may be part of the names of volumes.
         let imported = state.volumes.slots(of: service.name).filter {
-            $0.value.contains(where: \.awaitsFirstStart)
+            $0.value.contains(where: \.value.awaitsFirstStart)
         }
         if !imported.isEmpty {
             let used = Set(taken)

@@ -15,8 +15,9 @@ struct NodeLoad: Sendable {
 
     private(set) var node: Shared<Node>
     var figures = Figures()
-    /// Ports and generic resources, once for each task that holds them.
-    private(set) var ports: [HostPort] = []
+    /// The number of tasks that hold each port.
+    private(set) var portCounts: [HostPort: Int] = [:]
+    /// Generic resources, once for each task that holds them.
     private(set) var claims: [GenericResource] = []
 
     init(_ node: Shared<Node>) {
@@ -37,7 +38,7 @@ struct NodeLoad: Sendable {
     mutating func add(_ weight: TaskWeight, claims added: [GenericResource]) {
         figures.nanoCPUs &+= weight.nanoCPUs
         figures.memoryBytes &+= weight.memoryBytes
-        if !weight.ports.isEmpty { ports += weight.ports }
+        for port in weight.ports { portCounts[port, default: 0] += 1 }
         if !added.isEmpty { claims += added }
     }
 
@@ -45,7 +46,7 @@ struct NodeLoad: Sendable {
         figures.nanoCPUs &-= weight.nanoCPUs
         figures.memoryBytes &-= weight.memoryBytes
         for port in weight.ports {
-            if let place = ports.firstIndex(of: port) { ports.remove(at: place) }
+            portCounts[port] = portCounts[port].flatMap { $0 > 1 ? $0 - 1 : nil }
         }
         for claim in removed {
             if let place = claims.firstIndex(of: claim) { claims.remove(at: place) }

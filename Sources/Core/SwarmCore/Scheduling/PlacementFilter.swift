@@ -72,7 +72,7 @@ struct NodeFilter: Sendable {
         }
         if let fixed { return fixed }
         if needs.ports.isEmpty { return nil }
-        return needs.ports.contains { nodes.loads[place].ports.contains($0) } ? .ports : nil
+        return needs.ports.contains { nodes.loads[place].portCounts[$0] != nil } ? .ports : nil
     }
 
     func refusal(of nodes: NodeTable, at place: Int) -> PlacementFilter? {
@@ -150,7 +150,7 @@ struct NodeFilter: Sendable {
             let image = needs.image.map { ", and it has no image \($0.name) of its own" } ?? ""
             lacks.append("its platform is \(own.os)/\(own.architecture)" + image)
         }
-        for port in needs.ports where load.ports.contains(port) {
+        for port in needs.ports where load.portCounts[port] != nil {
             lacks.append("port \(port) is in use")
         }
         return lacks
@@ -169,7 +169,7 @@ struct NodeFilter: Sendable {
         // Less than a constraint, so that the node which the user has chosen is the one that is explained.
         if missingFeature(on: node) ?? networkProblem(on: node) != nil { distance += 1 << 39 }
         if !fitsPlatform(node) { distance += 1 << 45 }
-        for port in needs.ports where load.ports.contains(port) { distance += 1 << 30 }
+        for port in needs.ports where load.portCounts[port] != nil { distance += 1 << 30 }
         let figures = load.figures
         distance += Self.shortage(needs.nanoCPUs, figures.nanoCPUs, of: figures.nanoCPUsMax)
         distance += Self.shortage(

@@ -96,11 +96,12 @@ struct PlacementNeeds: Hashable, Sendable {
         }
         if names.isEmpty { return [] }
         var plugins: [NodeDescription.Plugin] = []
+        var seen: Set<NodeDescription.Plugin> = []
         for (kind, name) in names {
             var plugin = NodeDescription.Plugin()
             plugin.kind = kind
             plugin.name = name
-            if !plugins.contains(plugin) { plugins.append(plugin) }
+            if seen.insert(plugin).inserted { plugins.append(plugin) }
         }
         return plugins
     }

@@ -39,10 +39,10 @@ extension Scheduler: Equatable {
 }
 
 extension NodeLoad: Equatable {
-    /// The order of ports and claims does not matter.
+    /// The order of claims does not matter.
     static func == (left: NodeLoad, right: NodeLoad) -> Bool {
         left.node == right.node && left.figures == right.figures
-            && left.ports.map(\.description).sorted() == right.ports.map(\.description).sorted()
+            && left.portCounts == right.portCounts
             && left.claims.map { "\($0)" }.sorted() == right.claims.map { "\($0)" }.sorted()
     }
 }

@@ -40,10 +40,10 @@ extension NodeTable {
     /// Whether a node fits but for the ports of the old task.
     func fits(_ filter: NodeFilter, on node: Int, beside old: SwarmTask) -> Bool {
         guard let refusal = filter.refusal(of: self, at: node) else { return true }
-        let own = TaskWeight(old.template).ports
+        let own = Dictionary(TaskWeight(old.template).ports.map { ($0, 1) }, uniquingKeysWith: +)
         return refusal == .ports
             && filter.needs.ports.allSatisfy { port in
-                loads[node].ports.count { $0 == port } == own.count { $0 == port }
+                loads[node].portCounts[port] == own[port]
             }
     }
 }

@@ -88,9 +88,7 @@ extension ClusterState {
                     of: mount.name,
                     by: ServiceSlot(service: service.value.name, slot: 1)
                 ) == nil
-                && VolumeUser(service, in: self).mounts(inSlot: 1).contains {
-                    $0.name == mount.name && $0.isPinned
-                }
+                && VolumeUser(service, in: self).mount(mount.name, inSlot: 1)?.isPinned == true
         }
     }
 
@@ -168,17 +166,17 @@ extension ClusterState {
         guard rulesVersion >= .homes, let user = volumeUser(named: service.name) else {
             return false
         }
-        let uses = volumes.slots(of: service.name).first { _ in true }?.value ?? []
-        return user.mounts(inSlot: uses.first?.slot.slot ?? 1).contains { mount in
-            uses.first { $0.name == mount.name }.map { $0.data != 0 } ?? mount.isOwner
+        let first = volumes.slots(of: service.name).first { _ in true }
+        return user.mounts(inSlot: first?.key ?? 1).contains { mount in
+            first?.value[mount.name].map { $0.data != 0 } ?? mount.isOwner
         }
     }
 
     /// Whether the nodes have to be asked for their volumes before a task is placed.
-    func needsSurvey(_ mounts: [DataMount], _ uses: [VolumeUse], _ user: VolumeUser) -> Bool {
+    func needsSurvey(_ mounts: [DataMount], of slot: ServiceSlot, _ user: VolumeUser) -> Bool {
         rulesVersion >= .volumes && !user.isGlobal
             && mounts.contains { mount in
-                let use = uses.first { $0.name == mount.name }
+                let use = volumes.use(of: mount.name, by: slot)
                 return mount.name.isVolumeName && use?.isHeld != true
                     && use?.service != user.service.value.id
             }
@@ -187,21 +185,22 @@ extension ClusterState {
     /// Whether a task has to stop because its data is being moved, or is not what it was told.
     func evicts(_ task: SwarmTask) -> Bool {
         guard task.observed >= .assigned, let node = task.node else { return false }
-        let uses = volumes.uses(of: task.serviceSlot)
+        let slot = task.serviceSlot
+        let uses = volumes.slots(of: slot.service)[slot.slot] ?? SortedMap()
         if task.observed < .running, task.volumes.contains(where: { isStale($0, on: node) }) {
             return true
         }
         let isUnbound = { (claim: VolumeClaim) in
-            task.slot > 0 && !uses.contains { $0.name == claim.name }
+            task.slot > 0 && uses[claim.name] == nil
         }
         guard
-            !volumes.common.moves.isEmpty || uses.contains(where: \.isHeld)
+            !volumes.common.moves.isEmpty || uses.contains(where: \.value.isHeld)
                 || task.volumes.contains(where: isUnbound),
             let user = volumeUser(of: task)
         else { return false }
         return user.mounts(inSlot: task.slot).contains { mount in
             if volumes.move(of: mount.name, on: node) != nil { return true }
-            if let use = uses.first(where: { $0.name == mount.name }) {
+            if let use = uses[mount.name] {
                 return use.isHeld && use.node != node
             }
             // A reader that has started before the first writer follows it.

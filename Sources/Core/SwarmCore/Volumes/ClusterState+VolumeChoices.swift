@@ -5,9 +5,8 @@ extension ClusterState {
         let known = volumes.uses(of: slot)
         guard let user = volumeUser(named: slot.service) else { return known }
         guard slot.slot > 0, !known.isEmpty || !tasks(in: slot).isEmpty else { return [] }
-        let mounts = user.mounts(inSlot: slot.slot)
-        let mounted = mounts.map { mount in
-            if let use = known.first(where: { $0.name == mount.name }) { return use }
+        let mounted = user.mounts(inSlot: slot.slot).map { mount in
+            if let use = volumes.use(of: mount.name, by: slot) { return use }
             var use = VolumeUse(slot, of: mount.name)
             let places = places(of: mount, inSlot: slot.slot, nil, user)
             if places.count == 1 {
@@ -18,8 +17,7 @@ extension ClusterState {
             return use
         }
         return mounted
-            + known.filter { use in use.awaitsFirstStart && !mounts.contains { $0.name == use.name }
-            }
+            + known.filter { $0.awaitsFirstStart && user.mount($0.name, inSlot: slot.slot) == nil }
     }
 
     /// The same for a command, which needs at least one and none that is being moved.

@@ -117,16 +117,16 @@ extension ClusterState {
         // A node need not report each state, so only a container's exit code shows that it has run.
         let hasRun =
             task.observed.hasStarted || task.status.container.map { $0.exitCode != 0 } == true
-        let mounts = user.mounts(inSlot: task.slot)
-        for mount in mounts {
+        let claims = Dictionary(task.volumes.map { ($0.name, $0) }) { first, _ in first }
+        for mount in user.mounts(inSlot: task.slot) {
             if hasRun {
-                noteRun(of: task, on: node, mount, stamp)
+                noteRun(of: task, on: node, mount, claims[mount.name], stamp)
             } else if task.status.container == nil {
                 release(mount.name, of: task, on: node, stamp)
             }
         }
         for use in volumes.uses(of: task.serviceSlot)
-        where hasRun && use.awaitsFirstStart && !mounts.contains(where: { $0.name == use.name }) {
+        where hasRun && use.awaitsFirstStart && user.mount(use.name, inSlot: task.slot) == nil {
             forget(use, stamp)
         }
     }
@@ -135,12 +135,12 @@ extension ClusterState {
         of task: SwarmTask,
         on node: NodeID,
         _ mount: DataMount,
+        _ claim: VolumeClaim?,
         _ stamp: Stamp
     ) {
         if var record = volumes[mount.name, node], record.isOwned,
             record.stage != .marked || record.isMoved
         {
-            let claim = task.volumes.first { $0.name == mount.name }
             if claim?.mark == record.mark, task.observed <= .complete {
                 (record.stage, record.isMoved) = (.marked, false)
             } else if record.stage == .planned, claim == nil || claim?.mark == record.mark {
@@ -218,7 +218,7 @@ extension ClusterState {
     mutating func findUses(of service: Service, _ stamp: Stamp) {
         guard rulesVersion >= .volumes else { return findHomes(of: service, stamp) }
         if VolumePolicy(service.spec.annotations.labels) == .anywhere {
-            for use in volumes.slots(of: service.name).flatMap(\.value) { forget(use, stamp) }
+            for (_, use) in volumes.slots(of: service.name).flatMap(\.value) { forget(use, stamp) }
         }
         guard service.template.value.hasMounts, !service.isPendingDelete else { return }
         for task in tasks(of: service.id) where task.isStanding && task.observed >= .assigned {

@@ -156,8 +156,7 @@ extension DataPlacer {
         _ turn: borrowing Turn
     ) -> Verdict? {
         let writers = companions(needs, onlyWriters: true, &request, turn)
-        guard let id = writers.first,
-            !needs.contains(where: { $0.places.contains(where: writers.contains) }),
+        guard let id = writers.first, Set(writers).isDisjoint(with: needs.flatMap(\.places)),
             let node = nodes.place(of: id), fits(task, on: node, request),
             obstacle(to: task, needs, on: id, &request, turn) == nil
         else { return nil }
@@ -173,10 +172,11 @@ extension DataPlacer {
         _ turn: inout Turn
     ) -> Verdict {
         var (barred, wishes) = ([Int: Verdict](), [[NodeID]]())
+        var checked: Set<NodeID> = []
         wishes.append(companions(needs, onlyWriters: false, &request, turn))
         for need in needs {
             let overview = overview(of: need.mount, &request, turn)
-            for id in overview.doubtful {
+            for id in overview.doubtful where checked.insert(id).inserted {
                 if let node = nodes.place(of: id) {
                     barred[node] = obstacle(to: task, needs, on: id, &request, turn)
                 }

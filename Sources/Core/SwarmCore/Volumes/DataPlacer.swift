@@ -47,24 +47,24 @@ struct DataPlacer {
 
     func verdict(
         for task: Shared<SwarmTask>,
-        _ uses: [VolumeUse],
+        _ uses: VolumeTable.SlotUses,
         _ request: inout VolumeRequest,
         _ turn: inout Turn
     ) -> Verdict {
         let mounts = request.user.mounts(inSlot: task.value.slot)
         var needs = mounts.map { mount in
-            DataNeed(mount: mount, use: uses.first { $0.name == mount.name })
+            DataNeed(mount: mount, use: uses[mount.name])
         }
         if let node = task.value.node {
             return obstacle(to: task, needs, on: node, &request, turn) ?? .anyNode
         }
-        if turn.state.needsSurvey(mounts, uses, request.user),
+        if turn.state.needsSurvey(mounts, of: task.value.serviceSlot, request.user),
             let wait = awaitSurvey(task, needs, &turn)
         {
             return wait
         }
-        for use in uses
-        where use.awaitsFirstStart && !mounts.contains(where: { $0.name == use.name }) {
+        for (_, use) in uses
+        where use.awaitsFirstStart && request.user.mount(use.name, inSlot: task.value.slot) == nil {
             needs.append(
                 DataNeed(
                     mount: DataMount(name: use.name, isWritten: false, isPinned: false),
@@ -83,7 +83,8 @@ struct DataPlacer {
         let atData = verdictAtData(for: task, needs, &request, &turn)
         if case .wait? = atData { return atData ?? .nextTurn }
         let isSettled = atData != nil && needs.allSatisfy { $0.use?.isSuperseded == false }
-        let verdict = atData ?? verdictElsewhere(for: task, needs, uses, &request, &turn)
+        let verdict =
+            atData ?? verdictElsewhere(for: task, needs, uses.map(\.value), &request, &turn)
         return isSettled ? verdict : claim(mounts, for: task, verdict, &turn)
     }
 

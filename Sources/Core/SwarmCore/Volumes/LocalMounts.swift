@@ -19,7 +19,7 @@ package enum VolumePolicy: Hashable, Sendable {
 }
 
 /// The mounts of a spec whose data is on one node.
-package struct LocalMounts: Sendable {
+package struct LocalMounts: Equatable, Sendable {
     /// With other types, such as `nfs` and `tmpfs`, the driver `local` keeps no data on the node.
     private static let localTypes = ["", "none", "bind", "ext4", "xfs", "btrfs", "zfs"]
 
@@ -31,6 +31,10 @@ package struct LocalMounts: Sendable {
     private(set) var hasTemplates = false
     /// The local volumes, and the bind mounts of a pinned service.
     private(set) var all: [DataMount] = []
+    /// The place of each source in `all`.
+    private var places: [String: Int] = [:]
+    /// The places of those with templates.
+    private var templates: [Int] = []
 
     /// Whether a volume with this driver and this option `type` keeps its data on one node.
     package static func isLocal(driver: String, type: String) -> Bool {
@@ -40,7 +44,7 @@ package struct LocalMounts: Sendable {
     /// `labels`: the service's current ones.
     package init(_ spec: TaskSpec, _ labels: Labels) {
         policy = VolumePolicy(labels)
-        var (keptNames, places): (Set<String>, [String: Int]) = ([], [:])
+        var keptNames: Set<String> = []
         for mount in spec.container?.mounts ?? [] where mount.source != "" {
             let driver = mount.volume?.driver
             let isVolume =
@@ -66,6 +70,7 @@ package struct LocalMounts: Sendable {
                 all[known].isWritten = all[known].isWritten || !mount.isReadOnly
             } else {
                 places[mount.source] = all.count
+                if isTemplate { templates.append(all.count) }
                 all.append(
                     DataMount(name: mount.source, isWritten: !mount.isReadOnly, isPinned: isPinned)
                 )
@@ -74,6 +79,11 @@ package struct LocalMounts: Sendable {
     }
 
     package init(_ spec: ServiceSpec) { self.init(spec.task, spec.annotations.labels) }
+
+    /// The mounts that may have this name for some task, in their order.
+    func candidates(for name: String) -> [DataMount] {
+        (templates + (places[name].map { [$0] } ?? [])).sorted().map { all[$0] }
+    }
 
     /// The work of expanding the names of a spec's volumes for one task.
     package static func templateSteps(of spec: ServiceSpec) -> Int {

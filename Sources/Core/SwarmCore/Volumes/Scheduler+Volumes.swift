@@ -22,7 +22,7 @@ extension Scheduler {
                 if turn.needsNoNode(task.id) { continue }
                 let verdict = DataPlacer(nodes: nodes, counts: services[number].tasks).verdict(
                     for: task,
-                    slots[task.value.slot] ?? [],
+                    slots[task.value.slot] ?? SortedMap(),
                     &request,
                     &turn
                 )

@@ -50,8 +50,9 @@ extension Service {
         guard !isPendingDelete,
             template.value.hasMounts || previousSpec?.task.container?.mounts.isEmpty == false
         else { return [] }
+        let name = name
         return [spec, previousSpec].flatMap { $0.map { LocalMounts($0).volumes } ?? [] }
-            .map { $0.replacing("{{.Service.Name}}", with: name) }
+            .map { $0.isVolumeName ? $0 : $0.replacing("{{.Service.Name}}", with: name) }
     }
 }
 

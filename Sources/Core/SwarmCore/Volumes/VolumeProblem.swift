@@ -30,8 +30,7 @@ extension ClusterState {
             }
         }
         for (slot, uses) in volumes.slots(of: user.name) {
-            let mounts = user.mounts(inSlot: slot)
-            for use in uses where mounts.contains(where: { $0.name == use.name }) {
+            for (name, use) in uses where user.mount(name, inSlot: slot) != nil {
                 let other = diverged[use.name]?.first { $0.mark.data == use.data }
                 guard let text = problem(of: use, user, diverged: other) else { continue }
                 if user.isJob || slot == 1 || !tasks(in: use.slot).isEmpty { texts.append(text) }

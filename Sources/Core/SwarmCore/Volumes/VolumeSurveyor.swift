@@ -255,7 +255,7 @@ extension ClusterState {
             guard let user = volumeUser(of: task.value),
                 needsSurvey(
                     user.mounts(inSlot: task.value.slot),
-                    volumes.uses(of: task.value.serviceSlot),
+                    of: task.value.serviceSlot,
                     user
                 )
             else { continue }

@@ -16,12 +16,15 @@ package struct VolumeTable: Equatable, Sendable {
         package init() {}
     }
 
+    /// The uses of one slot, by the names of their volumes.
+    package typealias SlotUses = SortedMap<String, VolumeUse>
+
     private typealias Users = SortedSet<Pair<NodeID, UInt64>>
 
     package internal(set) var common = Common()
     private var records: SortedMap<String, SortedMap<NodeID, VolumeRecord>> = SortedMap()
     /// By service and slot.
-    private var uses: SortedMap<String, SortedMap<UInt64, [VolumeUse]>> = SortedMap()
+    private var uses: SortedMap<String, SortedMap<UInt64, SlotUses>> = SortedMap()
     /// Nodes and slots, by volume and service.
     private var users: SortedMap<Pair<String, String>, Users> = SortedMap()
     private(set) var useCount = 0
@@ -55,19 +58,21 @@ package struct VolumeTable: Equatable, Sendable {
     /// The names of the services that have uses, also removed ones.
     package var services: [String] { uses.map(\.key) }
     /// In the order of slots and names.
-    package var allUses: [VolumeUse] { uses.flatMap { $0.value.flatMap(\.value) } }
+    package var allUses: [VolumeUse] { uses.flatMap { $0.value.flatMap { $0.value.map(\.value) } } }
 
     /// The uses of a service by its slots.
-    package func slots(of service: String) -> SortedMap<UInt64, [VolumeUse]> {
+    package func slots(of service: String) -> SortedMap<UInt64, SlotUses> {
         uses[service] ?? SortedMap()
     }
 
     /// The uses of a slot, also of volumes that it no longer mounts.
-    package func uses(of slot: ServiceSlot) -> [VolumeUse] { uses[slot.service]?[slot.slot] ?? [] }
+    package func uses(of slot: ServiceSlot) -> [VolumeUse] {
+        uses[slot.service]?[slot.slot]?.map(\.value) ?? []
+    }
 
     /// Which data a slot means by a name; nil before its first placement.
     package func use(of name: String, by slot: ServiceSlot) -> VolumeUse? {
-        uses(of: slot).first { $0.name == name }
+        uses[slot.service]?[slot.slot]?[name]
     }
 
     /// The services that use a name on any node.
@@ -95,11 +100,10 @@ package struct VolumeTable: Equatable, Sendable {
     private mutating func replace(_ use: VolumeUse, with new: VolumeUse?) {
         var old: VolumeUse?
         uses.change(use.slot.service) { slots in
-            var all = slots[use.slot.slot] ?? []
-            let place = all.firstIndex { $0.name >= use.name } ?? all.count
-            if place < all.count, all[place].name == use.name { old = all.remove(at: place) }
-            if let new { all.insert(new, at: place) }
-            slots[use.slot.slot] = all.isEmpty ? nil : all
+            slots.change(use.slot.slot) { all in
+                old = all[use.name]
+                all[use.name] = new
+            }
         }
         if old?.node == new?.node { return }
         useCount += (new == nil ? 0 : 1) - (old == nil ? 0 : 1)

@@ -13,11 +13,11 @@ package struct DataMount: Hashable, Sendable {
 /// A service as a user of local volumes.
 package struct VolumeUser: Sendable {
     let service: Shared<Service>
-    /// The mounts as the spec has them, with templates.
-    private(set) var sources: [DataMount]
     /// Whether it has one task at most.
     let isSingle: Bool
     private let local: LocalMounts
+    /// Whether the swarm's default pins what it writes.
+    private let pinsByDefault: Bool
 
     /// Reads the mounts of the service's current spec, or those of an earlier `template`.
     package init(
@@ -26,18 +26,28 @@ package struct VolumeUser: Sendable {
         in state: ClusterState
     ) {
         self.service = service
-        local = LocalMounts(
-            (template ?? service.value.template).value.spec,
-            service.value.spec.annotations.labels
+        let (template, labels) = (
+            template ?? service.value.template, service.value.spec.annotations.labels
         )
-        sources = local.all
+        let isCurrent =
+            template === service.value.template && state.services[service.value.id] === service
+        local =
+            (isCurrent ? state.serviceMounts[service.value.id] : nil)
+            ?? LocalMounts(template.value.spec, labels)
         switch service.value.spec.mode {
         case .replicated(let count), .replicatedJob(_, let count): isSingle = count <= 1
         default: isSingle = false
         }
-        guard isSingle, state.volumes.common.isPinnedByDefault else { return }
-        for place in sources.indices where sources[place].isWritten {
-            sources[place].isPinned = true
+        pinsByDefault = isSingle && state.volumes.common.isPinnedByDefault
+    }
+
+    /// The mounts as the spec has them, with templates.
+    var sources: [DataMount] { withDefault(local.all) }
+
+    private func withDefault(_ mounts: [DataMount]) -> [DataMount] {
+        guard pinsByDefault else { return mounts }
+        return mounts.map {
+            DataMount(name: $0.name, isWritten: $0.isWritten, isPinned: $0.isOwner)
         }
     }
 
@@ -48,7 +58,14 @@ package struct VolumeUser: Sendable {
     var isGlobal: Bool { service.value.spec.mode?.isByNode == true }
 
     /// The mounts of one slot's tasks.
-    package func mounts(inSlot slot: UInt64) -> [DataMount] {
+    package func mounts(inSlot slot: UInt64) -> [DataMount] { expanded(sources, inSlot: slot) }
+
+    /// The mount of one slot's tasks that has this name.
+    package func mount(_ name: String, inSlot slot: UInt64) -> DataMount? {
+        expanded(withDefault(local.candidates(for: name)), inSlot: slot).first { $0.name == name }
+    }
+
+    private func expanded(_ sources: [DataMount], inSlot slot: UInt64) -> [DataMount] {
         guard local.hasTemplates else { return sources }
         var task = SwarmTask(
             id: .none,
@@ -87,14 +104,15 @@ extension ClusterState {
     /// The service behind a use; nil if it was removed or no longer mounts the volume.
     func active(_ use: VolumeUse) -> (user: VolumeUser, mount: DataMount)? {
         guard let user = volumeUser(named: use.slot.service),
-            let mount = user.mounts(inSlot: use.slot.slot).first(where: { $0.name == use.name })
+            let mount = user.mount(use.name, inSlot: use.slot.slot)
         else { return nil }
         return (user, mount)
     }
 
     /// The tasks on a node that may have a container with one of these volumes.
     package func liveTasks(mounting names: [String], on node: NodeID) -> [SwarmTask] {
-        tasks(on: node).filter { task in
+        let names = Set(names)
+        return tasks(on: node).filter { task in
             guard task.isLive, task.observed >= .assigned, task.template.value.hasMounts else {
                 return false
             }

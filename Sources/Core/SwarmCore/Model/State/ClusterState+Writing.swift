@@ -25,6 +25,7 @@ extension ClusterState {
         for config in service.spec.configIDs { configServices.remove(Pair(config, id)) }
         for port in service.publishedPorts { publishedPorts.removeValue(for: Pair(port.key, id)) }
         unallocatedServices.remove(id)
+        if service.template.value.hasMounts { serviceMounts[id] = nil }
         if service.hasIngressPort { publishers[id] = nil }
     }
 
@@ -35,6 +36,7 @@ extension ClusterState {
         }
         for secret in service.spec.secretIDs { secretServices.insert(Pair(secret, id)) }
         for config in service.spec.configIDs { configServices.insert(Pair(config, id)) }
+        if service.template.value.hasMounts { serviceMounts[id] = LocalMounts(service.spec) }
         // Its last tasks still answer while they stop.
         if service.hasIngressPort { publishers[id] = ServiceAddresses(of: service) }
         // A service that is being removed frees its name and its ports for other services.

@@ -52,6 +52,8 @@ package struct ClusterState: Equatable, Sendable {
         SortedMap()
     /// The services that have a port on every node.
     var publishers: SortedMap<ServiceID, ServiceAddresses> = SortedMap()
+    /// The local mounts of the services that have mounts, which each use of a volume asks for.
+    var serviceMounts: SortedMap<ServiceID, LocalMounts> = SortedMap()
     var unallocatedServices: SortedSet<ServiceID> = SortedSet()
     var unallocatedNetworks: SortedSet<NetworkID> = SortedSet()
     /// Nodes whose load balancer addresses differ from those they need.
