@@ -325,6 +325,12 @@ let package = Package(
         // Testing: what only tests need.
         .target(name: "Seeds", path: "Sources/Testing/Seeds", swiftSettings: house),
         .target(
+            name: "Boundaries",
+            dependencies: ["Base", "HTTPClient", "JSONWire"],
+            path: "Sources/Testing/Boundaries",
+            swiftSettings: house
+        ),
+        .target(
             name: "InProcess",
             dependencies: ["Base", "LinuxSystem", deque],
             path: "Sources/Testing/InProcess",
@@ -452,8 +458,8 @@ let package = Package(
         tests(
             "Routes",
             [
-                "Agent", "Base", "ClusterPort", "Daemon", "DataPlane", "DockerWire", "HTTPAPI",
-                "HTTPClient", "InProcess", "JSONWire", "LinuxSystem", "Names", "Node", "NodeStore",
+                "Agent", "Base", "Boundaries", "ClusterPort", "Daemon", "DataPlane", "DockerWire",
+                "HTTPAPI", "HTTPClient", "InProcess", "JSONWire", "LinuxSystem", "Names", "Node", "NodeStore",
                 "OpenSSL", "Overlay", "Routes", "SimulatedEngine", "SimulatedNetworks", "SwarmCore",
                 "Tasks", "Transfers", "Waiting", logging,
             ]
@@ -498,7 +504,7 @@ let package = Package(
             path: "Tests/LifecycleTests",
             swiftSettings: house + computing
         ),
-        tests("Node", ["HTTPAPI", "Harness", "waggle"]),
+        tests("Node", ["Boundaries", "HTTPAPI", "Harness", "JSONWire", "waggle"]),
         tests("House", []),
     ],
     swiftLanguageModes: [.v6]

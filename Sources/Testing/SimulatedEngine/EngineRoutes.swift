@@ -20,7 +20,7 @@ struct EngineRequest {
         }
         var query: [String: String] = [:]
         for pair in halves.dropFirst().first?.split(separator: "&") ?? [] {
-            let parts = pair.split(separator: "=", maxSplits: 1)
+            let parts = pair.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
             query[Self.decode(parts[0])] = parts.count == 2 ? Self.decode(parts[1]) : ""
         }
         self.method = method
