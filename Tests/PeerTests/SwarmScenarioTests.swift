@@ -44,6 +44,14 @@ struct SwarmScenarioTests {
     @Test("what resolves in a container of Docker's swarm resolves in ours")
     func names() async throws { try await run("names") }
 
+    @Test("a firewall closes the same ports as for Docker", arguments: ["nft", "legacy"])
+    func firewall(iptables: String) async throws {
+        try await run("firewall", environment: ["IPTABLES": iptables])
+    }
+
+    @Test("a container that changes its networks has the names that it has in Docker")
+    func connecting() async throws { try await run("connecting") }
+
     @Test("connections and UDP senders outlast restarts, silence, redeploys and a task's own rules")
     func flows() async throws {
         let script = Repository.root.appending(path: "Tests/Scripts/healing/flows.py").path
