@@ -78,17 +78,16 @@ package enum SpecWarnings {
         of name: String,
         _ known: [String: String]
     ) -> [String] {
-        guard let names = known[name]?.split(separator: " ") else { return [] }
+        guard !members.isEmpty, let names = known[name]?.split(separator: " ") else { return [] }
+        let keys = Dictionary(names.map { ($0.lowercased(), String($0)) }) { first, _ in first }
         return members.filter { Optional($0.value).isSet }.flatMap { member -> [String] in
             // Like Docker, the API takes names in any letter case.
-            guard let key = names.first(where: { $0.lowercased() == member.key.lowercased() })
-            else {
+            guard let key = keys[member.key.lowercased()] else {
                 let path = (name == "" ? "" : "\(name).") + member.key.prefix(64)
                 return ["\(path) is not known and was ignored"]
             }
-            return (member.value.arrayValue ?? [member.value]).flatMap {
-                unknown(in: $0.objectValue ?? [], of: String(key), known)
-            }
+            let inner = (member.value.arrayValue ?? [member.value]).flatMap { $0.objectValue ?? [] }
+            return unknown(in: inner, of: key, known)
         }
     }
 }
