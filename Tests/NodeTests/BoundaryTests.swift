@@ -17,7 +17,7 @@ struct BoundaryTests {
             try await node.up()
             var client = BoundaryClient(socketPath: node.socket)
             for sample in try BoundaryClient.samples(of: "alone") {
-                try await client.vary(sample, seed: seed, step: 4)
+                try await client.vary(sample, seed: seed)
             }
             try await swarm.create(on: node)
             try await client.createObjects()
@@ -25,9 +25,9 @@ struct BoundaryTests {
                 "sandbox add kept --listen \(swarm.network).1:5300 --network mynet"
             )
             for sample in try BoundaryClient.samples(of: "manager") {
-                try await client.vary(sample, seed: seed, step: 2)
+                try await client.vary(sample, seed: seed)
             }
-            #expect(client.count > 1_500)
+            #expect(client.count > 2_500)
             // What it has accepted, it also reads again.
             try await node.restart(SIGKILL)
             try await swarm.write("after", on: node)

@@ -51,14 +51,13 @@ package struct Founding: Sendable {
         let authority = try CertificateAuthority(pem: root.certificate, key: root.key)
         let key = try PrivateKey()
         let request = try CertificateRequest(for: key)
-        let lifetime = choices.spec.certificateLifetime ?? .seconds(90 * 24 * 3600)
         let certificate = try authority.issue(
             request,
             to: node,
             as: .manager,
             in: cluster,
             at: now,
-            lifetime: lifetime.components.seconds
+            lifetime: choices.spec.certificateSeconds
         )
         identity = NodeIdentity(
             cluster: cluster,

@@ -1,12 +1,15 @@
 import OpenSSL
 package import SwarmCore
 
-extension Cluster {
-    /// SwarmKit's default, in seconds: 90 days.
-    private static let lifetimeDefault: Int64 = 90 * 24 * 3600
-    /// SwarmKit's minimum; shorter ones count as the default.
-    private static let lifetimeMin: Int64 = 3600
+extension ClusterSpec {
+    /// How long a node's certificate is valid; as in SwarmKit, less than an hour counts as 90 days.
+    var certificateSeconds: Int64 {
+        let seconds = certificateLifetime?.components.seconds ?? 0
+        return seconds < 3600 ? 90 * 24 * 3600 : seconds
+    }
+}
 
+extension Cluster {
     /// Signs a node's request with the swarm's root key; returns the certificate as PEM text.
     ///
     /// While the root is replaced, the new one signs, and its certificate by the old one follows.
@@ -32,14 +35,13 @@ extension Cluster {
                 pem: rotation?.certificate ?? rootCA.certificate,
                 key: rotation?.key ?? rootCA.key
             )
-            let lifetime = spec.certificateLifetime?.components.seconds ?? 0
             let certificate = try authority.issue(
                 wanted,
                 to: node,
                 as: role,
                 in: id,
                 at: now,
-                lifetime: lifetime < Self.lifetimeMin ? Self.lifetimeDefault : lifetime
+                lifetime: spec.certificateSeconds
             )
             return .success(try certificate.pem() + (rotation?.crossSigned ?? []))
         } catch {
