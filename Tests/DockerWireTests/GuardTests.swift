@@ -108,6 +108,20 @@ struct GuardTests {
         ]
         let slow = serviceBody("a", container: [JSONMember("Mounts", [mount])])
         #expect(try swarm.deploy(slow).contains("steps in the templates"))
+        func volumes(_ count: Int) -> JSONValue {
+            let mounts = (0..<count).map { place -> JSONValue in
+                [
+                    "Type": "volume", "Source": .string("v\(place)-{{.Task.Slot}}"),
+                    "Target": .string("/\(place)"),
+                ]
+            }
+            var body = serviceBody("many", container: [JSONMember("Mounts", .array(mounts))])
+            body["Mode"] = ["Replicated": ["Replicas": 0]]
+            return body
+        }
+        #expect(try swarm.deploy(volumes(400)).contains("times its mounts"))
+        let reply = try swarm.deploy(volumes(200))
+        #expect(swarm.state.service(named: "many") != nil, "\(reply)")
 
         try swarm.deploy(serviceBody("a"))
         let service = try #require(swarm.state.service(named: "a"))

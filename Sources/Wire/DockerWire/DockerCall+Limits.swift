@@ -43,6 +43,11 @@ extension ClusterState {
             ),
             // Managers expand these for each task.
             ("steps in the templates of its volumes' names", 20_000, LocalMounts.templateSteps),
+            // And to find the mount of each volume.
+            (
+                "steps in the templates of its volumes' names, times its mounts", 2_000_000,
+                { LocalMounts.templateSteps(of: $0) * ($0.task.container?.mounts.count ?? 0) }
+            ),
         ]
         for limit in limits {
             let value = limit.value(spec)
@@ -53,10 +58,12 @@ extension ClusterState {
 
     private func fileBytes(_ spec: ServiceSpec) -> Int {
         guard let container = spec.task.container else { return 0 }
-        let secretIDs = Set(container.secrets.compactMap { SecretID($0.id) }).sorted()
-        let configIDs = Set(container.configs.compactMap { ConfigID($0.id) }).sorted()
-        return secretIDs.reduce(0) { $0 + (secret($1)?.spec.data.count ?? 0) }
-            + configIDs.reduce(0) { $0 + (config($1)?.spec.data.count ?? 0) }
+        let secretBytes = Set(container.secrets.compactMap { SecretID($0.id) }).sorted()
+            .map { secret($0)?.spec.data.count ?? 0 }
+        let configBytes = Set(container.configs.compactMap { ConfigID($0.id) }).sorted()
+            .map { config($0)?.spec.data.count ?? 0 }
+        // Unordered: only the sum counts.
+        return (secretBytes + configBytes).reduce(0, +)
     }
 
     /// Throws: `DockerFault` if the services would need too many tasks.

@@ -87,13 +87,14 @@ package struct LocalMounts: Equatable, Sendable {
 
     /// The work of expanding the names of a spec's volumes for one task.
     package static func templateSteps(of spec: ServiceSpec) -> Int {
-        let sources = LocalMounts(spec).all.map(\.name).filter {
-            $0.utf8.contains(UInt8(ascii: "{"))
+        let mounts = spec.task.container?.mounts ?? []
+        guard mounts.contains(where: { $0.source.utf8.contains(UInt8(ascii: "{")) }) else {
+            return 0
         }
-        if sources.isEmpty { return 0 }
+        let local = LocalMounts(spec)
         var expander = TemplateExpander(TemplateContext(checking: spec))
-        for source in sources {
-            _ = try? expander.expand(Template(Array(source.utf8), isStrict: false))
+        for place in local.templates {
+            _ = try? expander.expand(Template(Array(local.all[place].name.utf8), isStrict: false))
         }
         return expander.steps
     }
