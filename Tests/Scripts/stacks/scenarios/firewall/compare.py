@@ -35,6 +35,7 @@ def begin(source, node, port):
 def open_ports():
     """For each node, the sources and ports that connect."""
     clients = {key: begin(*key) for key in itertools.product(SOURCES, [1, 2], PORTS)}
+    # A dropped packet causes no event to wait for.
     time.sleep(SECONDS)
     ready = select.select([], clients.values(), [], 0)[1]
     found = {1: set(), 2: set()}

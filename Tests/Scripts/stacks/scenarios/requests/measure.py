@@ -50,6 +50,7 @@ def cpu():
         if now - last < 0.025:
             break
         last = now
+        # Rest shows only as time without CPU.
         time.sleep(0.2)
     return now
 
