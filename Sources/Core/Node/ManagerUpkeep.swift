@@ -12,7 +12,7 @@ package struct ManagerUpkeep: Sendable {
     package enum Chore: Hashable, Sendable {
         case propose([Command])
         case change(MembershipChange.Step)
-        case transferLeadership(to: RaftID)
+        case transferLeadership
         /// Replace the root certificate by the new one, with new join tokens.
         case finishRotation
         /// Send this machine's calendar to the leader, and then an empty request, whose time is the
@@ -220,7 +220,7 @@ package struct ManagerUpkeep: Sendable {
             case .propose(let command): .propose([command])
             case .add(let id): .change(.join(id))
             case .remove(let id): .change(.remove(id))
-            case .transferLeadership(let id): .transferLeadership(to: id)
+            case .transferLeadership: .transferLeadership
             }
         }
     }

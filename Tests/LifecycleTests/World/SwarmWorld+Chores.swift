@@ -70,8 +70,8 @@ extension SwarmWorld {
         case .propose(let commands): ask(commands, .chore(number), manager)
         case .change(let step):
             member.propose(.membership(MembershipChange([step])), for: .change(number), at: now)
-        case .transferLeadership(let id):
-            member.raft.handle(.transfer(to: id), at: now)
+        case .transferLeadership:
+            member.raft.handle(.transfer(to: nil), at: now)
             continueRound(number, place)
         case .finishRotation:
             guard manager.store.state.isRootRotated,

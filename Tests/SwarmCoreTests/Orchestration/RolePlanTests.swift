@@ -74,14 +74,10 @@ struct RolePlanTests {
         #expect(try steps("abcde", leaving: "bc") == [.remove(Self.place("b"))])
     }
 
-    @Test("a demoted leader first transfers leadership to a reachable manager")
+    @Test("a demoted leader first transfers leadership")
     func leading() throws {
-        #expect(try steps("abc", leaving: "a") == [.transferLeadership(to: Self.place("b"))])
-        #expect(
-            try steps("abcd", leaving: "a", away: "b") == [
-                .transferLeadership(to: Self.place("c"))
-            ]
-        )
+        #expect(try steps("abc", leaving: "a") == [.transferLeadership])
+        #expect(try steps("abcd", leaving: "a", away: "b") == [.transferLeadership])
     }
 
     @Test("a member that is no manager's place leaves before another one comes")

@@ -36,11 +36,11 @@ package struct RolePlan: Sendable {
         /// Adds a member, which votes once it knows the log.
         case add(RaftID)
         case remove(RaftID)
-        /// The new leader continues with the demotion.
-        case transferLeadership(to: RaftID)
+        /// Raft chooses the most advanced member, which continues with the demotion.
+        case transferLeadership
     }
 
-    /// `members`: those reachable for the longest time first.
+    /// `members`: those of the managers' log.
     package static func steps(
         for state: ClusterState,
         members: [Member],
@@ -109,9 +109,6 @@ package struct RolePlan: Sendable {
                     + "and \(needed) are needed"
             return .failure(Lack(text: text))
         }
-        if member.isLeader, let next = reachable.first {
-            return .success(.transferLeadership(to: next.id))
-        }
-        return .success(.remove(member.id))
+        return .success(member.isLeader ? .transferLeadership : .remove(member.id))
     }
 }

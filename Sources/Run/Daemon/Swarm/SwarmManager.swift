@@ -317,7 +317,7 @@ final class SwarmManager: Sendable {
             try await withCheckedThrowingContinuation { continuation in
                 raft.change(MembershipChange([step])) { continuation.resume(with: $0) }
             }
-        case .transferLeadership(let id): raft.transferLeadership(to: id)
+        case .transferLeadership: raft.transferLeadership()
         case .finishRotation:
             guard state.isRootRotated else { break }
             var keys = ClusterKeys(version: cluster.meta.version)
