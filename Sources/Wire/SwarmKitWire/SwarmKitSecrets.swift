@@ -33,11 +33,14 @@ package struct SwarmKitSecrets {
     private static let noCipher: UInt64 = 0
     private static let secretBox: UInt64 = 1
     private static let entryRecord: UInt64 = 2
+    private static let removal: UInt64 = 3
 
     /// The values by the ids of their secrets.
     package private(set) var secrets: [String: [UInt8]] = [:]
     /// The credentials by the ids of their services; empty for a service that has none.
     package private(set) var registryAuths: [String: String] = [:]
+    /// The last version of each service by its name, also of entries that were not committed.
+    package private(set) var serviceVersions: [String: UInt64] = [:]
     private let versions: [String: UInt64]
     private let cipher: Cipher
     /// Two of them while dockerd replaces its key.
@@ -78,6 +81,7 @@ package struct SwarmKitSecrets {
         guard let record = ProtobufMessage(bytes[...])[2]?[1],
             let store = open(record, with: keys)?[3]
         else { return }
+        serviceVersions = [:]
         store.forEach(2) { take(service: $0) }
         store.forEach(6) { take(secret: $0) }
     }
@@ -97,7 +101,9 @@ package struct SwarmKitSecrets {
                 continue
             }
             open(sealed, with: keys)?.forEach(2) { action in
-                if let service = action[3] { take(service: service) }
+                if let service = action[3] {
+                    take(service: service, isRemoved: action.integer(1) == Self.removal)
+                }
                 if let secret = action[7] { take(secret: secret) }
             }
         }
@@ -108,7 +114,10 @@ package struct SwarmKitSecrets {
         secrets[id] = Array(value.bytes)
     }
 
-    private mutating func take(service: ProtobufMessage) {
+    private mutating func take(service: ProtobufMessage, isRemoved: Bool = false) {
+        if let name = service[3]?[1]?[1]?.text {
+            serviceVersions[name] = isRemoved ? nil : service[2]?[1]?.integer(1)
+        }
         guard let id = wantedID(of: service), let container = service[3]?[2]?[1] else { return }
         registryAuths[id] = container[10]?[64]?.text ?? ""
     }

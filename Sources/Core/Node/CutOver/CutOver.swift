@@ -305,6 +305,7 @@ package struct CutOver: Engine, Sendable {
             guard let answer else { return }
             if answer.phase.isDecided {
                 progress.failure = nil
+                progress.facts.merge(answer.facts) { $1 }
                 if progress.phase == .stopped { enter(.switching, at: now) }
             } else if answer.attempt != progress.attempt || answer.failure != nil {
                 // A coordinator begins another attempt only after it has given up the last one.

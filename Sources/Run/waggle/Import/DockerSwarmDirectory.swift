@@ -49,6 +49,7 @@ struct DockerSwarmDirectory {
 
     /// Reads the Raft log and the snapshots of a manager, which may be running.
     func secrets(versions: [String: UInt64], unlockKey: String) throws -> SwarmKitSecrets {
+        let path = isInUse ? path : parkedPath
         var found = try SwarmKitSecrets(
             keyFile: try TextFile.bytes(
                 path: path + "/certificates/swarm-node.key",

@@ -1,3 +1,4 @@
+import Base
 import DockerWire
 import JSONWire
 import Node
@@ -47,6 +48,7 @@ struct SwarmImport: Sendable {
             )
         else { return }
         let driver = CutOverDriver(record, in: way.directory?.root)
+        if record.progress.phase == .switching { try await takeLateDeploys(driver) }
         try await driver.run { step, facts in
             try await way.perform(step, facts).merging(try await perform(step, facts, driver)) {
                 $1
@@ -130,7 +132,12 @@ struct SwarmImport: Sendable {
             try await consequences().refuse(besides: command.accept)
             try file.write(saved.value)
             return saved.value.facts.merging(["frozen": ""]) { $1 }
-        case .conclude: if let api = try await manager() { try await takeLastChanges(api) }
+        case .conclude:
+            guard let api = try await manager() else { break }
+            var facts: CutOverDriver.Facts = [:]
+            try await LateDeploys(at: api).record(in: &facts)
+            try await take(lastChanges: try await read(at: api))
+            return facts
         case .restore:
             if let api = try await manager() { try await DockerFreeze(api: api).thaw(facts) }
         case .change: try await create(facts, driver)
@@ -140,10 +147,13 @@ struct SwarmImport: Sendable {
         return [:]
     }
 
+    private func read(at api: LocalAPI) async throws -> SavedSwarm {
+        try await DockerSwarmReader(api: api).read(withCredentials: true, root: root).saved
+    }
+
     /// The tasks have stopped by now, so where they were is only in the file.
-    private func takeLastChanges(_ api: LocalAPI) async throws {
-        var last = try await DockerSwarmReader(api: api).read(withCredentials: true, root: root)
-            .saved
+    private func take(lastChanges: SavedSwarm) async throws {
+        var last = lastChanges
         for known in saved.value.history?.objectValue ?? [] where last.history?[known.key] != nil {
             last.history?[known.key]?["Tasks"] = known.value["Tasks"]
         }
@@ -156,6 +166,44 @@ struct SwarmImport: Sendable {
     }
 
     // MARK: After it
+
+    /// Runs before the other nodes hear of the decision again, since they take the quorum along.
+    private func takeLateDeploys(_ driver: CutOverDriver) async throws {
+        guard let directory = way.directory else { return }
+        let (facts, key) = (
+            driver.record.value.progress.facts, old.credentials?["UnlockKey"]?.stringValue ?? ""
+        )
+        let logged = (try? LateDeploys(in: directory, unlockKey: key))?.names(since: facts)
+        guard directory.isInUse else { return LateDeploys.report(logged ?? []) }
+        var now: (versions: LateDeploys, saved: SavedSwarm)?
+        if logged != [] {
+            try await SetupStep.systemctl("start docker.socket docker.service", isOptional: true)
+                .run()
+        }
+        // Each second counts, since no task runs.
+        try? await awaitNothingMissing(seconds: logged == [] ? 0 : 20) {
+            let engine = try await LocalDockerd.required()
+            if logged != [], engine.info["Swarm"]?["LocalNodeState"] == "locked" {
+                try await engine.api.docker(
+                    "POST",
+                    ["swarm", "unlock"],
+                    ["UnlockKey": .string(key)]
+                )
+            }
+            now = (try await LateDeploys(at: engine.api), try await read(at: engine.api))
+            return nil
+        }
+        guard let now else {
+            let doubt =
+                "Docker's swarm cannot be read; repeat any deploy that you made after the interruption"
+            return logged.map(LateDeploys.report) ?? SetupCommand.say(Consequence.note(doubt).line)
+        }
+        try await take(lastChanges: now.saved)
+        for name in now.versions.names(since: facts) {
+            SetupCommand.say("service \(name.printable()): its later change is carried over")
+        }
+        try driver.change { now.versions.record(in: &$0.progress.facts) }
+    }
 
     private func checkRoot() async throws {
         if try await way.waggle.docker("GET", ["swarm"])["TLSInfo"]?["TrustRoot"]

@@ -40,6 +40,7 @@ extension WayIn {
             )
         else { return }
         if !record.hasBegun { try await wait(for: manager, token, orDocker: true) }
+        let isRepeated = record.hasBegun
         try await CutOverDriver(record, in: directory?.root).run {
             JoinCall.listener(at: manager, for: token) == .manager
         } step: { step, facts in
@@ -47,6 +48,7 @@ extension WayIn {
             if step == .stop, facts["frozen"] == nil {
                 return (try? await perform(step, facts)) ?? [:]
             }
+            if step == .change, isRepeated { await reportLateDeploys(facts) }
             let new = try await perform(step, facts)
             if step == .change, await !isInSwarm {
                 try await wait(for: manager, token, orDocker: false)
@@ -57,6 +59,14 @@ extension WayIn {
             return new
         }
         sayDone()
+    }
+
+    /// This manager may have taken writes that the first one has not seen.
+    private func reportLateDeploys(_ facts: CutOverDriver.Facts) async {
+        guard let directory, directory.managerCount != nil else { return }
+        var now = try? LateDeploys(in: directory, unlockKey: "")
+        if now == nil, let engine { now = try? await LateDeploys(at: engine.api) }
+        LateDeploys.report(now?.names(since: facts) ?? [])
     }
 
     private func wait(for manager: String, _ token: JoinToken, orDocker: Bool) async throws {
