@@ -75,7 +75,7 @@ package struct DaemonCommand: AsyncParsableCommand {
     package init() {}
 
     package mutating func run() async throws {
-        let load = loader()
+        let load = loader(Console.environment)
         let configuration: Configuration
         do {
             configuration = try load()
@@ -104,7 +104,12 @@ package struct DaemonCommand: AsyncParsableCommand {
         }
     }
 
-    private func loader() -> @Sendable () throws -> Configuration {
+    /// Throws: the first fault that the daemon would find with this environment.
+    func checkConfiguration(environment: [String: String]) throws {
+        _ = try loader(environment)().check()
+    }
+
+    private func loader(_ environment: [String: String]) -> @Sendable () throws -> Configuration {
         var flags = Configuration.Flags()
         flags.name = name
         flags.stateDirectory = stateDir
@@ -116,7 +121,7 @@ package struct DaemonCommand: AsyncParsableCommand {
         flags.engine = engine
         flags.logLevel = logLevel
         let surroundings = Configuration.Surroundings(
-            environment: Console.environment,
+            environment: environment,
             isRoot: Host.isRoot,
             hostName: Host.name
         )

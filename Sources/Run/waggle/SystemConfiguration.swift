@@ -1,3 +1,4 @@
+import ArgumentParser
 import JSONWire
 import LinuxSystem
 
@@ -11,5 +12,29 @@ enum SystemConfiguration {
     static func read() -> JSONValue {
         guard let bytes = try? TextFile.bytes(path: path, bytesMax: bytesMax) else { return .null }
         return (try? JSONValue(parsing: bytes)) ?? .null
+    }
+
+    /// Reads it with the flags and variables of `waggle.service`, as the daemon does at its start.
+    static func check() throws(CommandFailure) {
+        let unit = try SystemdUnit("waggle.service")
+        let words = unit["ExecStart"].split(separator: " ").drop { $0 != "daemon" }.dropFirst()
+            .prefix { $0 != ";" }.map { String($0) }
+        var environment: [String: String] = [:]
+        for pair in unit["Environment"].split(separator: " ") where !pair.contains("\"") {
+            let halves = pair.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+            if halves.count == 2 { environment[String(halves[0])] = String(halves[1]) }
+        }
+        do {
+            // The unit may use variables in its command, which only systemd expands.
+            let given = words.isEmpty ? nil : try? DaemonCommand.parse(words)
+            let daemon =
+                try given ?? DaemonCommand.parse(Console.exists(path) ? ["--config", path] : [])
+            try daemon.checkConfiguration(environment: environment)
+        } catch {
+            throw SetupPlan.failure(
+                "Waggle would not start: \(error)",
+                "mend that, and run the command again"
+            )
+        }
     }
 }

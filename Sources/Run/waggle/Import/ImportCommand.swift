@@ -59,8 +59,14 @@ struct ImportCommand: ParsableCommand {
                     consequence.name == nil ? consequence.text.printable() : consequence.line
                 )
             }
-            if await old.isWaggle { return Console.write("\(file): \(saved.counts)") }
             let engine = LocalDockerd(api: old, info: try await old.docker("GET", ["info"]))
+            if await old.isWaggle {
+                for note in engine.swarmModeNotes { Console.complain(note.line) }
+                Console.complain(
+                    "Before you stop the tasks, run 'waggle setup --undo --check' on each node: Docker's swarm mode refuses live-restore and the firewall backend nftables."
+                )
+                return Console.write("\(file): \(saved.counts)")
+            }
             for lost in (try? engine.lostGuards()) ?? [] { Console.complain(lost.line) }
             Console.complain(
                 "Not carried over in any case: ids, virtual IPs and the history of tasks."

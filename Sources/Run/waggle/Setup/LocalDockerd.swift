@@ -85,6 +85,28 @@ extension LocalDockerd {
         )
     }
 
+    /// The settings of this dockerd that Waggle allows and Docker's swarm mode does not.
+    var settingsAgainstSwarmMode: [String] {
+        let file = SetupPlan.daemonSettings
+        let backend = info["FirewallBackend"]?["Driver"]?.stringValue ?? ""
+        return [
+            ("live-restore", info["LiveRestoreEnabled"] == true || file["live-restore"] == true),
+            (
+                "the firewall backend nftables",
+                backend.hasPrefix("nftables") || file["firewall-backend"] == "nftables"
+            ),
+        ].filter(\.1).map(\.0)
+    }
+
+    /// What an operator who leaves Waggle has to know of them.
+    var swarmModeNotes: [Consequence] {
+        settingsAgainstSwarmMode.map {
+            .note(
+                "this node's dockerd has \($0), and cannot be in Docker's swarm until you remove that from daemon.json"
+            )
+        }
+    }
+
     /// What this machine loses when Waggle answers for the swarm.
     func lostGuards() throws -> [Consequence] {
         var all: [Consequence] = []

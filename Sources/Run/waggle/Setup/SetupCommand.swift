@@ -227,6 +227,7 @@ struct SetupCommand: AsyncParsableCommand {
             try SetupPlan.undo(), SetupPlan.dataRoot.map(DockerSwarmDirectory.init)
         )
         if let engine = await LocalDockerd.find() {
+            for note in engine.swarmModeNotes { Self.say(note.line) }
             for (name, _) in (try? await AttachedContainers.needingWaggle(in: engine)) ?? [] {
                 Self.say(
                     Consequence.note(

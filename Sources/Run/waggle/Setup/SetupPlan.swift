@@ -54,6 +54,7 @@ struct SetupPlan {
                 "install the package or the unit first"
             )
         }
+        try SystemConfiguration.check()
         let configuration = SystemConfiguration.read()
         let (socket, service) = (
             try SystemdUnit("docker.socket"), try SystemdUnit("docker.service")
@@ -96,23 +97,29 @@ struct SetupPlan {
     /// The TCP addresses of dockerd's API.
     static func remoteHosts() throws(CommandFailure) -> [String] {
         guard hasSystemd else { return [] }
-        let (words, _, hosts) = settings(of: try SystemdUnit("docker.service"))
+        let (words, _, file) = settings(of: try SystemdUnit("docker.service"))
+        let hosts = file["hosts"].list.compactMap(\.stringValue)
         let ports = try SystemdUnit("docker.socket").streams.filter { $0.first != "/" }.map {
             "tcp://" + $0
         }
         return (words.map { String($0) } + hosts + ports).filter { $0.contains("tcp://") }
     }
 
+    /// dockerd's `daemon.json`; null if it cannot be read.
+    static var daemonSettings: JSONValue {
+        guard hasSystemd, let service = try? SystemdUnit("docker.service") else { return .null }
+        return settings(of: service).file
+    }
+
     private static func settings(
         of service: SystemdUnit
-    ) -> (words: [Substring], path: String, hosts: [String]) {
+    ) -> (words: [Substring], path: String, file: JSONValue) {
         let words = service["ExecStart"].split { " =".contains($0) }
         let path =
             words.drop { $0 != "--config-file" }.dropFirst().first.map { String($0) }
             ?? "/etc/docker/daemon.json"
         let text = SavedText.text((try? TextFile.bytes(path: path, bytesMax: 1 << 20)) ?? [])
-        let hosts = ((try? JSONValue(parsing: text))?["hosts"]).list.compactMap(\.stringValue)
-        return (words, path, hosts)
+        return (words, path, (try? JSONValue(parsing: text)) ?? .null)
     }
 
     /// dockerd refuses to start with both `-H` and `hosts`, so the advice depends on which one it has.
@@ -120,7 +127,8 @@ struct SetupPlan {
         of service: SystemdUnit,
         _ socket: SystemdUnit
     ) throws(CommandFailure) {
-        let (words, path, hosts) = settings(of: service)
+        let (words, path, file) = settings(of: service)
+        let hosts = file["hosts"].list.compactMap(\.stringValue)
         let problem = "dockerd does not get \(DockerSocket.path) from docker.socket"
         let isOwn = { (host: String) in
             host == "unix://" || DockerSocket.paths.contains { host == "unix://" + $0 }

@@ -12,6 +12,13 @@ extension WayBack {
         let (engine, waggle, known) = (
             try await LocalDockerd.required(), try await waggle(), try await departure()
         )
+        try SystemConfiguration.check()
+        if let setting = engine.settingsAgainstSwarmMode.first {
+            throw SetupPlan.failure(
+                "Docker's swarm mode does not start with \(setting)",
+                "remove that from daemon.json, and restart dockerd"
+            )
+        }
         var all: [Consequence] = []
         if directory.isParked {
             try checkCertificate()
