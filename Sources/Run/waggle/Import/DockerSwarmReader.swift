@@ -20,7 +20,9 @@ struct DockerSwarmReader {
         for kind in SwarmSpecs.Kind.allCases { lists[kind] = try await get(kind.rawValue) }
         let (nodes, tasks) = (try await get("nodes"), try await get("tasks"))
         let names = await predefinedNetworks()
+        let notes = Self.removeAddedPlacement(from: &lists[.services], in: swarm)
         var saved = SavedSwarm(lists, names, swarm: swarm, info: info, nodes: nodes, tasks: tasks)
+        saved.notes = notes
         if await api.isWaggle {
             saved.take(
                 export: try await api.docker(
@@ -44,6 +46,28 @@ struct DockerSwarmReader {
             + SavedSwarm.unfinished(lists[.services].list, tasks.list)
         saved.notes = all.map(\.text)
         return (saved, all)
+    }
+
+    /// Waggle keeps tasks at their data without them. Returns a note for each service.
+    private static func removeAddedPlacement(
+        from services: inout JSONValue?,
+        in swarm: JSONValue
+    ) -> [String] {
+        var notes: [String] = []
+        services = .array(
+            services.list.map { old in
+                guard let added = AddedPlacement(of: old, in: swarm) else { return old }
+                var service = old
+                for key in ["Spec", "PreviousSpec"] { service[key] = old[key].map(added.removed) }
+                if service["Spec"] != old["Spec"], let name = old["Spec"].flatMap(SwarmSpecs.name) {
+                    notes.append(
+                        "service \(name): the constraints and limits that a return has added are left out"
+                    )
+                }
+                return service
+            }
+        )
+        return notes
     }
 
     private func get(_ path: String...) async throws -> JSONValue {

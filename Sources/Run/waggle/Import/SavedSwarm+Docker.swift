@@ -18,6 +18,10 @@ extension SavedSwarm {
         let own = nodes.list.first { $0["ID"] == info["Swarm"]?["NodeID"] }
         var swarm = shown.only("ID", "DefaultAddrPool", "SubnetSize", "DataPathPort")
         swarm["Spec"] = shown["Spec"]?.only("Labels", "Orchestration", "Raft", "Dispatcher")
+        for label in shown["Spec"]?["Labels"]?.objectValue ?? []
+        where label.key.hasPrefix(AddedPlacement.labelPrefix) {
+            swarm["Spec"]?["Labels"]?[label.key] = nil
+        }
         swarm["Spec"]?["CAConfig"] = shown["Spec"]?["CAConfig"]?.only("NodeCertExpiry")
         (swarm["NodeID"], swarm["Addr"]) = (own?["ID"], own?["ManagerStatus"]?["Addr"])
         self.swarm = swarm

@@ -110,7 +110,13 @@ extension SavedSwarm {
             )
         }
         if allowed.isEmpty { return spec }
+        let own = spec
         spec.constrain(to: allowed, among: hostnames, isForData: allowed == dataNodes(of: service))
+        if let added = AddedPlacement(from: own, to: spec) {
+            notes.append(
+                "constrained to \(allowed.joined(separator: ", ")); to undo that: \(added.undoing(for: SwarmSpecs.name(of: service) ?? ""))"
+            )
+        }
         return spec
     }
 

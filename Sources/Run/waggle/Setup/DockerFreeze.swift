@@ -1,3 +1,4 @@
+import Base
 import HTTPAPI
 import JSONWire
 
@@ -83,12 +84,19 @@ struct DockerFreeze {
         let isBound = hostnames.count > 1 && !homes.isEmpty && spec["Mode"]?["Replicated"] != nil
         if isBound {
             spec.constrain(to: homes, among: hostnames, isForData: true)
-            if spec != service["Spec"] { Self.hurryUpdate(of: &spec) }
+            let added = AddedPlacement(from: service["Spec"] ?? [:], to: spec)
+            if let added {
+                try await added.record(for: service, at: api)
+                Self.hurryUpdate(of: &spec)
+            }
             let doubt =
                 homes.count > 1 ? "; check that no two of its tasks have changed places" : ""
             SetupCommand.say(
                 "service \(name): constrained to its data on \(homes.joined(separator: ", "))\(doubt)"
             )
+            if let added {
+                SetupCommand.say("  to undo that: \(added.undoing(for: name))".printable())
+            }
         }
         // Its restart policy would leave it down.
         if facts["runs \(name)"] ?? "0" != "0",

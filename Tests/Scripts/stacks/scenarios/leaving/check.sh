@@ -49,27 +49,38 @@ check "so does a running job" refuses 'accept job' inside 1 "${import[@]}"
 check "the job is removed" docker service rm job
 join+=(--accept brief)
 
+echo '{"log": {"level": "verbose"}}' > "$work/3/waggle.json"
+check "a wrong configuration refuses the move" refuses 'would not start: .*log.level' inside 3 "${join[@]}"
+rm "$work/3/waggle.json"
+
 start_joining 2
 task=$(docker service ps -q db)
 check "the import waits for a late node" refuses 'Waiting for the command on node3' inside 1 timeout 8 "${import[@]}"
 check "and stops nothing meanwhile" test "$(docker service ps -q db)" = "$task"
 start_joining 3
 check "an import is interrupted while the database stops" refuses 'all nodes stay' inside 1 timeout --foreground 15 "${import[@]}"
+cp "$work/output" "$work/return"
 for pid in "${joining[@]}"; do check "another node gives up too" not wait "$pid"; done
 eventually "Docker knows that the database has stopped" not prints "$task" docker service ps -qf desired-state=running db
 eventually "Docker runs the tasks again" runs 4 db web pair
 check "the database has its row" has_rows one
 check "replicas are at their data, with their settings" diff <(echo "$pair_before") <(pair)
 check "nothing of the pause is left" not prints waggle docker service inspect pair
-check "they are removed" docker service rm pair
+check "the return has printed the command that ends the limit" grep -e '--replicas-max-per-node 0 pair' "$work/return"
 check "the database's constraint is removed" docker service update -q --update-monitor 1s --no-resolve-image \
     --constraint-rm "node.hostname==$(places db | cut -d' ' -f2)" db
 check "web gets a previous spec" docker service update -q --no-resolve-image --update-monitor 1s --env-add VERSION=3 web
 
 add_row two
 start_joining 2 3
-check "node1 imports the swarm" inside 1 "${import[@]}"
+check "the import is killed after its decision" not inside 1 env INTERRUPT='stop docker' "${import[@]}"
+check "Docker's swarm still takes a deploy" docker service update -d --no-resolve-image --env-add LATE=1 db
+check "node1 imports the swarm with it" prints 'db: its later change is carried over' inside 1 "${import[@]}"
 check "the others have joined" have_joined
+check "the database has that change" prints 1 in_db sh -c 'echo $LATE'
+check "nothing that the return has added is left" prints '^\[\] 0$' \
+    docker service inspect -f '{{.Spec.TaskTemplate.Placement.Constraints}} {{.Spec.TaskTemplate.Placement.MaxReplicas}}' pair
+check "the replicas are removed" docker service rm pair
 check "the database has every row" has_rows one two
 check "the container has its address" prints 10.9.0.200 inside 2 docker exec fixed busybox ip address
 check "the other one runs" inside 2 docker exec plain sleep 0
@@ -92,6 +103,11 @@ certificate=$work/2/docker/swarm.parked/certificates/swarm-node.crt
 openssl ecparam -genkey -noout -name prime256v1 > "$work/signer"
 openssl x509 -in "$certificate" -key "$work/signer" -days 0 > "$work/expired" && cp "$work/expired" "$certificate"
 check "an expired swarm is not unparked" refuses 'has expired' inside 2 waggle setup --undo --unpark --yes
+
+sed -i 's/^{/{"live-restore": true, /' "$work/1/daemon.json"
+check "the way out names live-restore" prints 'dockerd has live-restore' told inside 1 waggle import save "$work/early"
+check "the way back refuses it" refuses 'live-restore' inside 1 waggle setup --undo --unpark --yes
+sed -i 's/"live-restore": true, //' "$work/1/daemon.json"
 
 # The way out, as in the guide.
 check "Waggle's swarm is saved" prints 'nightly: left out' told inside 1 waggle import save "$work/out" --key-file "$work/key"
