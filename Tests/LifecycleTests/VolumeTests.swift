@@ -27,6 +27,23 @@ struct VolumeTests {
         for name in expected { #expect(figures[name] ?? 0 > 0, "\(name)") }
     }
 
+    @Test(
+        "no second writer, no lost pin, no old copy, no data passed over in silence, no volumes apart",
+        arguments: [
+            (DataStory.renames, ["second writers", "global starts"]), (.pins, ["starts"]),
+            (.clones, ["remove", "unused copies"]), (.absences, ["starts"]), (.groups, ["groups"]),
+        ]
+    )
+    func stories(story: DataStory, expected: [String]) {
+        let worlds = Seeds.of(1...12, atLeast: 3).map { (seed: UInt64) in
+            var plan = world(seed).plan
+            (plan.story, plan.faultMilliseconds) = (story, 25_000)
+            return SwarmWorld(plan)
+        }
+        let figures = SwarmWorld.run(worlds)
+        for name in expected { #expect(figures[name] ?? 0 > 0, "\(name)") }
+    }
+
     @Test("the same holds through restores, recoveries and rejoins")
     func disasters() {
         let figures = SwarmWorld.run(

@@ -9,7 +9,7 @@ struct VolumeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "volume",
         abstract: "Show where the data of tasks is, and move it.",
-        subcommands: [List.self, Move.self, Accept.self, Default.self]
+        subcommands: [List.self, Move.self, Accept.self, Unpin.self, Default.self]
     )
 
     struct List: AsyncParsableCommand {
@@ -62,6 +62,27 @@ struct VolumeCommand: AsyncParsableCommand {
                 Console.write("accepted: \(Table.cell(problem))")
             }
             Console.write("\(task.printable()) goes on with the volumes that it has now")
+        }
+    }
+
+    struct Unpin: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Let a task start without its data if its node is down.",
+            discussion: "Use it for a pin that has outlasted a rename, scaling or another mode."
+        )
+
+        @Argument(help: "Task, such as db.1, or a service for all of its tasks.") var task: String
+        @OptionGroup var socket: SocketOption
+
+        func run() async throws {
+            let reply = try await socket.daemon(for: "volume", "unpin").send(
+                "POST",
+                ["swarm", "volumes", "unpin"],
+                query: [.init("task", task)]
+            )
+            let names = try JSONValue(parsing: reply.body)["unpinned"]?.arrayValue ?? []
+            for name in names { Console.write("\(Table.cell(name)) is no longer pinned") }
+            if names.isEmpty { Console.write("\(task.printable()) has no pinned volume") }
         }
     }
 

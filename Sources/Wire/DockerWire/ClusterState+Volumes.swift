@@ -49,7 +49,8 @@ extension ClusterState {
             }
         }
         let isPinned = uses.contains { use in
-            mounts[use.name, default: []].contains { self.isPinned($0, on: use.node) }
+            volumes[use.name, use.node]?.pins.isEmpty == false
+                || mounts[use.name, default: []].contains { self.isPinned($0, on: use.node) }
         }
         return [
             "task": .string(name(of: uses[0].slot)),

@@ -42,7 +42,11 @@ package struct SwarmEvent: Sendable {
     ) {
         switch change.content {
         case .node(let step): self.init(step, "node", calendar, at: time)
-        case .service(let step): self.init(step, "service", calendar, at: time)
+        case .service(let step):
+            // The deploy of another service can add to its history.
+            let (old, new) = (step.old?.value, step.new?.value)
+            if old?.meta == new?.meta, old?.history != new?.history { return nil }
+            self.init(step, "service", calendar, at: time)
         case .network(let step): self.init(step, "network", calendar, at: time)
         case .secret(let step): self.init(step, "secret", calendar, at: time)
         case .config(let step): self.init(step, "config", calendar, at: time)

@@ -12,6 +12,7 @@ struct SwarmData {
     var waived: Set<String> = []
     /// The rows that tasks without a label have not found at their start.
     var away: [TaskID: Set<Int>] = [:]
+    var story = StoryNotes()
 }
 
 extension SwarmWorld {
@@ -42,6 +43,10 @@ extension SwarmWorld {
         let machine = machines[place]
         guard machine.engine.running.contains(task.id), !task.mounts.isEmpty else { return }
         note("\(task.displayName) starts on \(machine.name)")
+        if plan.story != nil {
+            checkStory(of: task, on: machine)
+            return write(as: task, on: place)
+        }
         for mount in task.mounts {
             let (key, volume) = (
                 Self.key(of: mount, task), machine.engine.volumes.all[mount.source] ?? .init()
@@ -68,8 +73,9 @@ extension SwarmWorld {
         write(as: task, on: place)
     }
 
-    private static func key(of mount: Mount, _ task: SwarmTask) -> String {
-        mount.source == "shard" ? "shard.\(task.slot)" : mount.source
+    static func key(of mount: Mount, _ task: SwarmTask) -> String {
+        mount.source == "shard" || task.slot > 1 && !mount.isReadOnly
+            ? "\(mount.source).\(task.slot)" : mount.source
     }
 
     private func write(as task: SwarmTask, on place: Int) {

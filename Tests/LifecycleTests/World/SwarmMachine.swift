@@ -31,6 +31,7 @@ final class SwarmMachine {
     var clockError: Int64
     var version: SimulatedVersion
     var engine = ModelEngine()
+    var isEngineAway = false
     var folder = Folder()
     var disk = Disk()
     /// Nil for a machine that does not tell its addresses.

@@ -18,6 +18,8 @@ struct SwarmPlan: Hashable, Sendable {
     var hasFullDisks = false
     /// Whether an operator does every `VolumeOperation` at random; it needs several managers.
     var hasVolumes = false
+    /// What the operator does with volumes instead.
+    var story: DataStory?
     /// The same for every `BuildOperation`.
     var hasBuilds = false
     /// Whether clocks are set at random, and the dates of certificates count.

@@ -141,6 +141,7 @@ extension SwarmWorld {
             facts.tls = NodeDescription.TLS()
             facts.tls?.issuerPublicKey = daemon.identity?.issuer ?? []
             if machine.disk.isFull { facts.problem = "its disk is full" }
+            if machine.isEngineAway { (facts.whole, facts.problem) = (nil, "no engine answers") }
             daemon.engine.handle(.node(.facts(facts)), at: now)
         }
     }

@@ -89,7 +89,7 @@ extension SwarmWorld {
             }
         case .ask(let node, let survey):
             later(generator.within(1...300)) { world in
-                guard let machine = world.callee(node, of: manager) else {
+                guard let machine = world.callee(node, of: manager), !machine.isEngineAway else {
                     return world.later(1_000) { _ in post(.answered(node, nil)) }
                 }
                 for claim in survey.claims { machine.engine.volumes.check(claim) }

@@ -36,18 +36,32 @@ extension SwarmWorld {
         writes: [String] = [],
         isPinned: Bool = false
     ) -> Command {
+        .createService(
+            ids.next(),
+            spec(name, mode, reads: reads.map { [$0] } ?? [], writes: writes, isPinned: isPinned)
+        )
+    }
+
+    func spec(
+        _ name: String,
+        _ mode: ServiceSpec.Mode = .replicated(replicas: 1),
+        image: String? = nil,
+        reads: [String] = [],
+        writes: [String] = [],
+        isPinned: Bool = false
+    ) -> ServiceSpec {
         var (spec, container) = (ServiceSpec(), ContainerSpec())
-        (spec.annotations.name, spec.mode, container.image) = (name, mode, name + ":1")
+        (spec.annotations.name, spec.mode, container.image) = (name, mode, image ?? name + ":1")
         spec.annotations.labels[ServiceLabel.volumes] = isPinned ? "pinned" : nil
-        container.mounts = ([reads].compactMap(\.self) + writes).map { source in
+        container.mounts = (reads + writes).map { source in
             var mount = Mount()
             (mount.kind, mount.source, mount.target, mount.isReadOnly) = (
-                .volume, source, "/" + source, source == reads
+                .volume, source, "/" + source, reads.contains(source)
             )
             return mount
         }
         spec.task.runtime = .container(container)
-        return .createService(ids.next(), spec)
+        return spec
     }
 
     func update(_ service: Service?, _ change: (inout ServiceSpec, inout ContainerSpec) -> Void) {
@@ -136,7 +150,7 @@ extension SwarmWorld {
         if generator.isLucky(percent: 50) { machine.engine.volumes.all[name] = .init() }
     }
 
-    private func set(_ availability: NodeSpec.Availability, of node: SwarmCore.Node) {
+    func set(_ availability: NodeSpec.Availability, of node: SwarmCore.Node) {
         var spec = node.spec
         spec.availability = availability
         submit([.updateNode(node.id, node.meta.version, spec)])

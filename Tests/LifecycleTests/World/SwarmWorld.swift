@@ -103,11 +103,12 @@ final class SwarmWorld {
         begin()
         schedule(.fault, at: now)
         if plan.hasOperators { operate() }
-        if plan.hasVolumes { operateVolumes() }
+        if plan.story != nil { tellStory() } else if plan.hasVolumes { operateVolumes() }
         if plan.hasBuilds { operateBuilds() }
         if plan.hasFullDisks { fillDisks() }
         advance(milliseconds: plan.seconds * 1_000)
         recover()
+        if plan.story != nil { finishStory() }
         if plan.hasOperators { loseMinorities() }
     }
 
@@ -120,7 +121,7 @@ final class SwarmWorld {
         schedule(.look, at: now)
         advance(milliseconds: 3_000)
         createServices()
-        if plan.hasVolumes { createVolumeServices() }
+        if plan.story != nil { beginStory() } else if plan.hasVolumes { createVolumeServices() }
         advance(milliseconds: 10_000)
         if let problem = missing ?? unpublished { fail("after the start \(problem)") }
         if plan.hasOperators { backUp(managers[0]) }

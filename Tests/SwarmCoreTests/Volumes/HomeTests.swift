@@ -128,7 +128,9 @@ struct HomeTests {
     )
     func shared(isUpgraded: Bool) throws {
         var cluster = try LedCluster.withHomes(isUpgraded: isUpgraded)
-        let ids = try ["db", "backup"].map { try cluster.makeDatabase($0) }
+        let ids = try ["db", "backup"].map { name in
+            try cluster.makeDatabase(name) { $0.editContainer { $0.arguments = [name] } }
+        }
         let before = try ids.flatMap { try cluster.nodes($0) }
         #expect(before.count == 2 && (before[0] == before[1]) == isUpgraded)
         #expect(cluster.state.volumes.allUses.count == (isUpgraded ? 2 : 0))

@@ -10,10 +10,6 @@ extension Annotations {
 }
 
 extension ClusterState {
-    /// A deploy counts as complete once its stack has not changed for this long.
-    private static let quietSeconds: Int64 = 5
-    private static let deploySecondsMax: Int64 = 60
-
     /// What the service's new tasks wait for; nil if they may start.
     package func obstacle(to service: Service) -> String? {
         service.spec.annotations.dependencies.lazy.compactMap { name -> String? in
@@ -51,7 +47,7 @@ extension ClusterState {
         where annotations.stack != "" && other.value.spec.annotations.stack == annotations.stack {
             last = max(last, other.value.meta.updatedAt)
         }
-        return min(last.advanced(by: Self.quietSeconds), start.advanced(by: Self.deploySecondsMax))
+        return start.endOfDeploy(after: last)
     }
 
     private func isComplete(_ job: Service) -> Bool {

@@ -141,7 +141,12 @@ extension ClusterState {
         guard !hasTasks(id), service.value.endpoint == nil else {
             throw .stale("service \(id) has begun")
         }
-        reserve(ports, for: service, stamp)
+        if var imported = services[id]?.value, imported.history != nil {
+            // It has run beside the others in Docker's swarm.
+            imported.history = nil
+            write(imported, over: service, stamp)
+        }
+        reserve(ports, for: services[id] ?? service, stamp)
         let (isByNode, before) = (service.value.spec.mode?.isByNode == true, expectedNodes)
         var (expected, successors) = (before, SortedMap<NodeID, NodeID>())
         for (id, node) in nodes { node.value.formerID.map { successors[$0] = id } }

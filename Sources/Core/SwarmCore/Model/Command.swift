@@ -110,8 +110,10 @@ package struct RulesVersion: Hashable, Comparable, Sendable {
     package static let calendar = RulesVersion(5)
     /// Each update of a job without a schedule starts a run.
     package static let reruns = RulesVersion(6)
+    /// Records keep their pins and global writers, services their deploys, and nodes their absence.
+    package static let pins = RulesVersion(7)
     /// The newest version that this build knows.
-    package static let newest = RulesVersion(6)
+    package static let newest = RulesVersion(7)
 
     package static func < (left: RulesVersion, right: RulesVersion) -> Bool { left.raw < right.raw }
 }

@@ -49,6 +49,9 @@ extension ClusterState {
                 return (
                     record.node, writers.contains { active($0) != nil } ? .writer : .removedWriter
                 )
+            case .current where !record.globalWriters.isEmpty:
+                let isActive = !activeGlobalWriters(of: record).isEmpty
+                return (record.node, isActive ? .writer : .removedWriter)
             case .current where !record.isEmpty && !record.isMissing:
                 return (record.node, .contents)
             case .current: return record.isOwned ? (record.node, .job) : nil
@@ -71,25 +74,6 @@ extension ClusterState {
         let allowed = nodes.lazy.map(\.value.value).filter(theirs.fits)
         // A service whose only node was removed still means the data that was there.
         return allowed.contains { _ in true } && !allowed.contains(where: own.fits)
-    }
-
-    /// Whether this service or any other user of the data pins it.
-    package func isPinned(_ mount: DataMount, on node: NodeID) -> Bool {
-        if mount.isPinned || !mount.name.isVolumeName { return mount.isPinned }
-        let mounts = volumes.uses(of: mount.name, on: node, limit: 1).map { active($0)?.mount }
-        if mounts.contains(where: { $0?.isPinned == true }) { return true }
-        guard mounts.contains(nil), volumes[mount.name, node]?.wasPinned == true else {
-            return false
-        }
-        // A renamed service pins the data before its first task has a node.
-        return services.contains { _, service in
-            service.value.template.value.hasMounts && !service.value.isPendingDelete
-                && volumes.use(
-                    of: mount.name,
-                    by: ServiceSlot(service: service.value.name, slot: 1)
-                ) == nil
-                && VolumeUser(service, in: self).mount(mount.name, inSlot: 1)?.isPinned == true
-        }
     }
 
     /// Why a slot must not start on a record's volume, with the command that ends the wait.
@@ -132,33 +116,15 @@ extension ClusterState {
         }
     }
 
-    /// The service beside which a new one would be a second writer with the same program.
-    func twin(of user: VolumeUser, _ mount: DataMount, on node: NodeID) -> String? {
-        guard mount.isWritten, mount.name.isVolumeName, user.policy != .shared else { return nil }
-        let uses = volumes.uses(of: mount.name, on: node, limit: 1).filter { !$0.isSuperseded }
-        if uses.contains(where: { $0.slot.service == user.name }) { return nil }
-        let twin = uses.first { use in
-            guard let (other, theirs) = active(use) else { return false }
-            return theirs.isWritten && other.policy != .shared && other.runsSameProgram(as: user)
-                && !isIdle(other)
-        }
-        return isPinned(mount, on: node) ? twin?.slot.service : nil
-    }
-
-    /// The uses of other services that write to a pinned volume which a task writes to.
-    package func otherWriters(beside task: SwarmTask) -> [VolumeUse] {
-        guard let user = volumeUser(of: task), let node = task.node else { return [] }
-        return user.mounts(inSlot: task.slot).filter {
-            $0.isWritten && $0.name.isVolumeName && isPinned($0, on: node)
-        }
-        .flatMap { volumes.uses(of: $0.name, on: node, limit: 1) }
-        .filter { $0.slot.service != user.name && $0.isWriter && active($0) != nil }
-    }
-
-    /// Whether a service neither has a task nor is about to get one.
-    func isIdle(_ user: VolumeUser) -> Bool {
-        (user.isJob || user.service.value.spec.mode == .replicated(replicas: 0))
-            && countTasks(of: user.service.value.id) { $0.value.isLive } == 0
+    /// Where the volumes of a service's first slot are, if no node has all of them.
+    package func splitVolumes(of service: String) -> [VolumeRecord] {
+        guard let user = volumeUser(named: service), !user.isGlobal else { return [] }
+        let slot = ServiceSlot(service: service, slot: 1)
+        let all = user.mounts(inSlot: 1).map { mount in
+            (mount.name, places(of: mount, inSlot: 1, volumes.use(of: mount.name, by: slot), user))
+        }.filter { !$1.isEmpty }
+        let isWhole = all.first?.1.contains { node in all.allSatisfy { $1.contains(node) } }
+        return isWhole != false ? [] : all.map { record(of: $0, on: $1[0]) }
     }
 
     /// Whether the slots of a service keep to their data.

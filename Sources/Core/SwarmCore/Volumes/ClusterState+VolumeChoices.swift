@@ -13,7 +13,7 @@ extension ClusterState {
                 (use.node, use.data) = (places[0], record(of: use.name, on: places[0]).mark.data)
             }
             // It has not written yet, so it still must not become a second writer.
-            (use.isWriter, use.isSuperseded) = (mount.isWritten && !user.isJob, true)
+            (use.isWriter, use.isNew) = (mount.isWritten && !user.isJob, true)
             return use
         }
         return mounted
@@ -46,6 +46,7 @@ extension ClusterState {
         guard nodes[change.node] != nil else { throw .missing("node", change.node) }
         for use in try settledUses(of: change.slot, target: change.node) {
             settle(use, on: change.node, leaving: .earlier, id: change.id, stamp)
+            acceptUnusedCopies(of: use.name, stamp)
         }
     }
 
@@ -84,6 +85,14 @@ extension ClusterState {
                 settle(use, on: use.awayOn ?? use.node, leaving: .earlier, id: change.id, stamp)
             }
         }
+        for name in Set(uses.map(\.name)).sorted() { acceptUnusedCopies(of: name, stamp) }
+    }
+
+    mutating func acceptUnusedCopies(of name: String, _ stamp: Stamp) {
+        for var record in rulesVersion < .pins ? [] : unusedCopies(of: name) {
+            record.isAccepted = true
+            write(record, stamp)
+        }
     }
 
     private mutating func acceptOnAllNodes(
@@ -102,6 +111,7 @@ extension ClusterState {
                 stamp
             )
         }
+        for mount in user.mounts(inSlot: 0) { acceptUnusedCopies(of: mount.name, stamp) }
     }
 
     /// Makes whatever a node has the data of a use; the copies that nothing uses then get `kind`.
@@ -195,6 +205,9 @@ extension ClusterState {
     /// Lets the next tasks of some slots start only on a record's volume.
     mutating func hold(_ uses: [VolumeUse], at record: VolumeRecord) {
         for var use in uses {
+            // A pin goes where the data goes.
+            let pins = volumes[use.name, use.node]?.pins ?? []
+            volumes[record.name, record.node]?.add(pins)
             // One that its constraints keep from that node would wait without end.
             let judge = findService(named: use.slot.service).map { PlacementCheck($0.value.spec) }
             let fits = node(record.node).flatMap { judge?.fits($0) } ?? true

@@ -25,7 +25,9 @@ extension ClusterState {
         }
         if let mark = found.mark, let former = formerRecord(of: found, on: node),
             // Restores can leave a machine with a record under each of two ids.
-            mark != known?.mark || mark == former.mark && nodes[former.node] == nil
+            mark != known?.mark
+                || mark == former.mark && nodes[former.node] == nil
+                    && (volumes.common.isRestored || rulesVersion < .pins)
         {
             // The former node may not count as down yet. After a restore, another machine may have its id.
             let isReplaced =
@@ -78,10 +80,28 @@ extension ClusterState {
     /// The record that the same machine had before it left the swarm and joined again.
     private func formerRecord(of found: VolumeSighting, on node: NodeID) -> VolumeRecord? {
         volumes.records(of: found.name).first { other in
-            other.node != node && volumes.move(of: other.name, on: other.node) == nil
-                && (other.hostname == hostname(of: node)
-                    ? other.mark.data == found.mark?.data
-                    : other.mark == found.mark && nodes[other.node] == nil)
+            guard other.node != node, volumes.move(of: other.name, on: other.node) == nil else {
+                return false
+            }
+            guard other.hostname == hostname(of: node) else {
+                return rulesVersion < .pins && other.mark == found.mark && nodes[other.node] == nil
+            }
+            return other.mark.data == found.mark?.data && !wasBeside(other, node)
+        }
+    }
+
+    /// Whether a node has been a member while that of a record, with the same hostname, was alive.
+    private func wasBeside(_ record: VolumeRecord, _ node: NodeID) -> Bool {
+        record.node != node && record.hostname == hostname(of: node) && record.aliveAfter != .zero
+            && nodes[node]?.value.meta.createdAt ?? .zero <= record.aliveAfter
+    }
+
+    /// Notes that a node has answered after another one with its hostname had joined.
+    mutating func noteAlive(_ node: NodeID, after time: Timestamp, _ stamp: Stamp) {
+        guard rulesVersion >= .pins, time != .zero else { return }
+        for var record in volumes.allRecords where record.node == node && record.aliveAfter < time {
+            record.aliveAfter = time
+            write(record, stamp)
         }
     }
 
@@ -111,6 +131,16 @@ extension ClusterState {
         (record.mark, record.stage, record.isMissing, record.isMoved) = (
             mark, .marked, false, false
         )
+        // A clone with the original's hostname needs another mark, or it could return as the original.
+        if record.isOwned, old.mark.data == 0,
+            volumes.records(of: old.name).contains(where: {
+                $0.mark == mark && wasBeside($0, old.node)
+            })
+        {
+            let data = Self.dataID(mark.data ^ old.node.mixed)
+            record.mark = VolumeMark(data: data, generation: volumes.nextGeneration(of: old.name))
+            record.stage = .exists
+        }
         write(record, stamp)
         // The id of data that never got its mark was only a guess.
         if old.stage != .marked, old.mark.generation == 0 {
@@ -137,8 +167,12 @@ extension ClusterState {
         for var record in records
         where record.node != best.node && volumes.move(of: name, on: record.node) == nil {
             let (users, isCurrent) = (uses(of: record), current.contains(record))
-            // Without a restore, no other node's word takes tasks from their copy.
-            if isCurrent, !users.isEmpty, !volumes.common.isRestored { continue }
+            // Only a later copy takes tasks from theirs, and only after a restore.
+            let isDoubted = isCurrent || rulesVersion >= .pins && record.mark.data != data
+            let isClone =
+                rulesVersion >= .pins && isCurrent && record.hostname != best.hostname
+                && record.mark.generation == best.mark.generation
+            if !users.isEmpty, isClone || isDoubted && !volumes.common.isRestored { continue }
             if !users.isEmpty {
                 // A still later copy is on a node that has not reported yet.
                 if record.mark.data == data, record.mark.kind == .outdated,

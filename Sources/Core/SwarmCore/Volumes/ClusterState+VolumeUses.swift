@@ -23,8 +23,11 @@ extension ClusterState {
         _ stamp: Stamp
     ) -> VolumeClaim {
         if task.slot == 0 {
-            return mount.isOwner
-                ? own(mount, on: node, for: task, stamp).claim : VolumeClaim(mount.name)
+            guard mount.isOwner else { return VolumeClaim(mount.name) }
+            let claim = own(mount, on: node, for: task, stamp).claim
+            if mount.isWritten { supersede(on: node, mount.name, by: user, stamp) }
+            pin(mount, of: user, on: node, stamp)
+            return claim
         }
         let old = volumes.use(of: mount.name, by: task.serviceSlot)
         let places = places(of: mount, inSlot: task.slot, old, user)
@@ -33,23 +36,25 @@ extension ClusterState {
         var (use, record) = (
             old ?? VolumeUse(task.serviceSlot, of: mount.name), record(of: mount.name, on: place)
         )
-        if old == nil, user.isSingle, mount.isOwner, record.mark == VolumeMark() {
-            use.passedOver =
-                volumes.records(of: mount.name).first {
-                    $0.node != place && $0.mark == VolumeMark() && !$0.isEmpty
-                }?.hostname ?? ""
-        }
+        if old == nil, user.isSingle, mount.isOwner { use.passedOver = passedOver(record) }
         if place == node
             ? mount.isOwner || record.isMissing : mount.isOwner && record.mark.data == 0
         {
             record = own(mount, on: place, for: task, stamp)
         }
-        if mount.isWritten, old?.isSuperseded != false { supersede(at: record, by: user) }
+        if mount.isWritten, old?.isNew != false {
+            supersede(on: place, mount.name, by: user, stamp)
+        }
+        if mount.isWritten, place != node, rulesVersion >= .pins {
+            supersede(on: node, mount.name, by: user, stamp)
+        }
+        pin(mount, of: user, on: place, stamp)
         if use.node != place || place == node || use.data == 0 {
             (use.node, use.data) = (place, record.mark.data)
         }
         (use.task, use.service, use.assignedAt) = (task.id, user.service.value.id, stamp.time)
-        (use.isWriter, use.isSuperseded) = (mount.isWritten && !user.isJob, false)
+        use.isWriter = mount.isWritten && !user.isJob
+        use.isNew = rulesVersion >= .pins && old?.isNew != false
         volumes.write(use)
         // A move or a report may have come between the scheduler's choice and this entry.
         return place == node && !record.mark.isBarred ? record.claim : VolumeClaim(mount.name)
@@ -79,7 +84,7 @@ extension ClusterState {
             if record.stage != .planned { record.stage = record.isEmpty ? .planned : .exists }
             point(volumes.uses(of: mount.name, on: node), at: record)
         }
-        record.wasPinned = record.wasPinned || mount.isPinned
+        (record.wasPinned, record.isAccepted) = (record.wasPinned || mount.isPinned, false)
         write(record, stamp)
         return record
     }
@@ -92,18 +97,6 @@ extension ClusterState {
         for var use in uses {
             (use.node, use.data) = (record.node, record.mark.data)
             if use.awayOn == record.node { use.awayOn = nil }
-            volumes.write(use)
-        }
-    }
-
-    /// Services that do not run when a new writer begins count as new when they return.
-    private mutating func supersede(at record: VolumeRecord, by user: VolumeUser) {
-        guard volumes.services(using: record.name).contains(where: { $0 != user.name }) else {
-            return
-        }
-        for var use in volumes.uses(of: record.name, on: record.node, limit: 1)
-        where use.slot.service != user.name && active(use).map({ isIdle($0.user) }) != false {
-            use.isSuperseded = true
             volumes.write(use)
         }
     }
@@ -148,6 +141,13 @@ extension ClusterState {
             }
             write(record, stamp)
         }
+        let service = task.serviceSlot.service
+        if task.slot == 0, mount.isWritten, rulesVersion >= .pins, task.desired < .shutdown,
+            var record = volumes[mount.name, node], !record.globalWriters.contains(service)
+        {
+            record.globalWriters.append(service)
+            write(record, stamp)
+        }
         guard let old = volumes.use(of: mount.name, by: task.serviceSlot) else { return }
         var use = old
         if use.node != node, mount.isWritten { noteWrites(of: use, on: node, stamp) }
@@ -156,6 +156,7 @@ extension ClusterState {
         else { return }
         (use.awayOn, use.isHeld) = (use.node == node ? nil : node, false)
         if use.awayOn == nil, old.awayOn != nil { use.isAccepted = false }
+        if rulesVersion >= .pins, task.desired < .shutdown { use.isNew = false }
         if use != old { volumes.write(use) }
         guard use.awayOn != nil, use.awayOn != old.awayOn else { return }
         let from = record(of: use.name, on: use.node).hostname
@@ -174,8 +175,11 @@ extension ClusterState {
     /// Records the copy that a task writes to while it is away from its data.
     private mutating func noteWrites(of use: VolumeUse, on node: NodeID, _ stamp: Stamp) {
         var record = record(of: use.name, on: node)
+        let isClone =
+            rulesVersion >= .pins && record.isOwned && record.mark.data == use.data
+            && volumes.uses(of: use.name, on: node, limit: 1).isEmpty
         guard use.data != 0,
-            record.mark == VolumeMark() || record.mark.kind == .earlier && use.isWriter
+            record.mark == VolumeMark() || (isClone || record.mark.kind == .earlier) && use.isWriter
         else { return }
         let generation = record.mark.data == 0 ? 0 : record.mark.generation + 1
         record.mark = VolumeMark(
@@ -202,11 +206,17 @@ extension ClusterState {
         forget(use, stamp)
     }
 
-    /// Removes a use, and with the last one its record; a mark on the disk brings that back.
+    /// Removes a use with its pin, and with the last one its record; a mark on the disk brings that back.
     private mutating func forget(_ use: VolumeUse, _ stamp: Stamp) {
         volumes.remove(use)
-        guard volumes.uses(of: use.name, on: use.node, limit: 1).isEmpty,
-            let record = volumes[use.name, use.node], !record.mark.isBarred,
+        let others = volumes.uses(of: use.name, on: use.node, limit: 1)
+        if let record = volumes[use.name, use.node],
+            !others.contains(where: { $0.slot.service == use.slot.service })
+        {
+            endPins(in: [record], stamp) { $0.service == use.slot.service }
+        }
+        guard others.isEmpty, let record = volumes[use.name, use.node], !record.mark.isBarred,
+            record.pins.isEmpty, record.globalWriters.isEmpty,
             volumes.move(of: use.name, on: use.node) == nil
         else { return }
         erase(record, stamp)
@@ -217,6 +227,7 @@ extension ClusterState {
     /// Derives a service's uses from its tasks, when the rules or its label have changed.
     mutating func findUses(of service: Service, _ stamp: Stamp) {
         guard rulesVersion >= .volumes else { return findHomes(of: service, stamp) }
+        notePins(of: service, stamp)
         if VolumePolicy(service.spec.annotations.labels) == .anywhere {
             for (_, use) in volumes.slots(of: service.name).flatMap(\.value) { forget(use, stamp) }
         }

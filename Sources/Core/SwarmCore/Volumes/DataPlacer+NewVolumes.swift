@@ -2,8 +2,10 @@
 extension DataPlacer {
     /// After this, a task that waits for the nodes' reports says so.
     private static let surveyPatience = Duration.seconds(1)
-    /// The services of a stack arrive one by one, and a later one may have constraints.
-    private static let deployPatience = Duration.seconds(2)
+    /// The services of a stack arrive one by one, and a later one may mount the same volumes.
+    private static let deploySeconds: Int64 = 2
+    /// How long a pinned volume's first task waits for a node that is away.
+    private static let awayPatience = Duration.seconds(600)
 
     /// What one turn has found out about volumes.
     struct VolumeNotes {
@@ -13,6 +15,10 @@ extension DataPlacer {
         var claimed: [String: ServiceID] = [:]
         /// The services by the volumes of their first slots; nil until it is needed.
         var users: [String: [VolumeUser]]?
+        /// The same for global services.
+        var globals: [String: [VolumeUser]]?
+        /// The latest deploy of each stack, as they come up.
+        var deploys: [String: (start: Timestamp, last: Timestamp)?] = [:]
         /// Whether any node can report its volumes; nil until it is needed.
         var hasReporters: Bool?
     }
@@ -44,7 +50,7 @@ extension DataPlacer {
             if record.mark.kind == .remote { overview.remote.append(record.node) }
             let isMoving = turn.state.volumes.move(of: mount.name, on: record.node) != nil
             if isMoving || record.mark.isBarred || record.isMissing || record.isMoved
-                || overview.isShared && record.wasPinned
+                || record.wasLost && overview.isShared
             {
                 overview.doubtful.append(record.node)
             }
@@ -54,8 +60,12 @@ extension DataPlacer {
     }
 
     /// Holds a first task until the live nodes have said which volumes they have.
-    func awaitSurvey(_ task: Shared<SwarmTask>, _ needs: [DataNeed], _ turn: inout Turn) -> Verdict?
-    {
+    func awaitSurvey(
+        _ task: Shared<SwarmTask>,
+        _ needs: [DataNeed],
+        _ user: VolumeUser,
+        _ turn: inout Turn
+    ) -> Verdict? {
         if turn.volumes.hasReporters == nil {
             turn.volumes.hasReporters = turn.state.nodes.contains { $0.value.value.reportsVolumes }
         }
@@ -68,20 +78,38 @@ extension DataPlacer {
             turn.wait(until: limit)
             return .nextTurn
         }
-        guard !turn.state.volumes.common.silentNodes.isEmpty,
-            let need = needs.first(where: {
-                $0.mount.isPinned && $0.use == nil && $0.mount.name.isVolumeName
-            }),
-            let judge = task.value.service.flatMap(turn.state.service).map({
-                PlacementCheck($0.spec)
-            }),
-            let silent = turn.state.volumes.common.silentNodes.compactMap(turn.state.node).first(
-                where: { $0.reportsVolumes && judge.fits($0) })
-        else { return nil }
-        return .wait(
-            .waitsForHome,
-            "\(silent.callName) has not said whether it has the volume \(need.mount.name); to choose a node yourself, run 'waggle volume move --no-copy \(turn.state.name(of: task.value.serviceSlot)) NODE'"
-        )
+        let state = turn.state
+        guard !state.volumes.common.silentNodes.isEmpty else { return nil }
+        let new = needs.filter { $0.use == nil }.map(\.mount).filter { mount in
+            guard mount.isOwner, mount.name.isVolumeName else { return false }
+            return mount.isPinned
+                || peers(of: user, mounting: [mount], &turn).contains {
+                    $0.mount(mount.name, inSlot: 1)?.isPinned == true
+                }
+        }
+        guard let name = new.first?.name else { return nil }
+        let judge = PlacementCheck(user.service.value.spec)
+        let silent = state.volumes.common.silentNodes.compactMap(state.node).filter(judge.fits)
+        let advice =
+            "to choose a node yourself, run 'waggle volume move --no-copy \(state.name(of: task.value.serviceSlot)) NODE'"
+        if let node = silent.first(where: \.reportsVolumes) {
+            return .wait(
+                .waitsForHome,
+                "\(node.callName) has not said whether it has the volume \(name); \(advice)"
+            )
+        }
+        guard let first = new.first(where: { !state.hasHome($0, for: user) }) else { return nil }
+        for node in silent where node.spec.availability == .active && !state.hasReturned(node) {
+            guard let limit = node.awaySince?.advanced(by: Self.awayPatience), turn.time < limit
+            else { continue }
+            turn.wait(until: limit)
+            let why = node.status.state == .down ? "is down" : "cannot run tasks"
+            return .wait(
+                .waitsForHome,
+                "\(node.callName) \(why), and may have the volume \(first.name); waiting until it has been away for ten minutes; \(advice)"
+            )
+        }
+        return nil
     }
 
     /// Lets one service decide about a volume in each turn, so that the next one sees the result.
@@ -113,18 +141,7 @@ extension DataPlacer {
         mounting mounts: [DataMount],
         _ turn: inout Turn
     ) -> [VolumeUser] {
-        if turn.volumes.users == nil {
-            var all: [String: [VolumeUser]] = [:]
-            for (_, service) in turn.state.services
-            where service.value.template.value.hasMounts && !service.value.isPendingDelete {
-                let other = VolumeUser(service, in: turn.state)
-                for mount in other.mounts(inSlot: 1)
-                where mount.name.isVolumeName && !other.isGlobal {
-                    all[mount.name, default: []].append(other)
-                }
-            }
-            turn.volumes.users = all
-        }
+        if turn.volumes.users == nil { turn.volumes.users = turn.state.users(isGlobal: false) }
         return mounts.flatMap { turn.volumes.users?[$0.name] ?? [] }.filter { $0.name != user.name }
     }
 
@@ -153,12 +170,12 @@ extension DataPlacer {
         _ task: Shared<SwarmTask>,
         _ needs: [DataNeed],
         _ request: inout VolumeRequest,
-        _ turn: borrowing Turn
+        _ turn: inout Turn
     ) -> Verdict? {
         let writers = companions(needs, onlyWriters: true, &request, turn)
         guard let id = writers.first, Set(writers).isDisjoint(with: needs.flatMap(\.places)),
             let node = nodes.place(of: id), fits(task, on: node, request),
-            obstacle(to: task, needs, on: id, &request, turn) == nil
+            obstacle(to: task, needs, on: id, &request, &turn) == nil
         else { return nil }
         return .place(node)
     }
@@ -176,9 +193,10 @@ extension DataPlacer {
         wishes.append(companions(needs, onlyWriters: false, &request, turn))
         for need in needs {
             let overview = overview(of: need.mount, &request, turn)
-            for id in overview.doubtful where checked.insert(id).inserted {
+            for id in overview.doubtful + twins(need.mount, &request, &turn).keys.sorted()
+            where checked.insert(id).inserted {
                 if let node = nodes.place(of: id) {
-                    barred[node] = obstacle(to: task, needs, on: id, &request, turn)
+                    barred[node] = obstacle(to: task, needs, on: id, &request, &turn)
                 }
             }
             if !need.places.isEmpty { wishes.append(need.places) }
@@ -189,36 +207,42 @@ extension DataPlacer {
         }
         let filled = unused.filter { !$0.isEmpty }
         // A changed mount stays beside the slot's earlier volumes.
-        wishes += [
-            filled.map(\.node), uses.map { $0.awayOn ?? $0.node },
-            request.user.isSingle ? unused.map(\.node) : [],
-        ]
-        wishes.removeAll(where: \.isEmpty)
-        var peers: [PlacementCheck] = []
+        wishes += [filled.map(\.node), uses.map { $0.awayOn ?? $0.node }]
+        lazy var fitting = nodes.order.filter { [request] in fits(task, on: $0, request) }
+        var (judges, group) = ([PlacementCheck](), VolumeGroup())
         if request.user.isSingle {
             if needs.contains(where: { $0.mount.isOwner && $0.mount.name.isVolumeName }),
-                needs.allSatisfy(\.places.isEmpty), awaitsDeploy(request.user, &turn)
+                needs.allSatisfy(\.places.isEmpty)
             {
-                return .nextTurn
+                if fitting.count > 1, awaitsDeploy(request.user, &turn) { return .nextTurn }
+                guard let found = self.group(of: task, request.user, &turn) else {
+                    return .nextTurn
+                }
+                group = found
             }
-            peers = self.peers(of: request.user, mounting: needs.map(\.mount), &turn).map {
+            judges = peers(of: request.user, mounting: needs.map(\.mount), &turn).map {
                 PlacementCheck($0.service.value.spec)
             }
+            wishes += [group.nodes, unused.map(\.node)]
         }
-        if wishes.isEmpty, barred.isEmpty, peers.isEmpty { return .anyNode }
-        let fitting = nodes.order.filter { fits(task, on: $0, request) }
+        wishes.removeAll(where: \.isEmpty)
+        if wishes.isEmpty, barred.isEmpty, judges.isEmpty { return .anyNode }
         var allowed = fitting.filter { barred[$0] == nil }
-        func prefer(_ holds: (Node) -> Bool) {
-            let fewer = allowed.filter { holds(nodes.loads[$0].node.value) }
+        func prefer(_ holds: (NodeLoad) -> Bool) {
+            let fewer = allowed.filter { holds(nodes.loads[$0]) }
             if !fewer.isEmpty { allowed = fewer }
         }
-        for peer in peers { prefer(peer.fits) }
-        for wish in wishes { prefer { wish.contains($0.id) } }
+        for judge in judges { prefer { judge.fits($0.node.value) } }
+        if !group.services.isEmpty, group.nodes.isEmpty, allowed.count > 1 {
+            prefer { group.fits($0, beside: task) }
+        }
+        for wish in wishes { prefer { wish.contains($0.node.id) } }
         guard let node = best(of: allowed, for: task, request) else {
             return fitting.first.flatMap { barred[$0] } ?? .anyNode
         }
         let id = nodes.loads[node].node.id
-        if let record = filled.first, needs.contains(where: \.mount.isPinned),
+        let isPinned = needs.contains(where: \.mount.isPinned)
+        if let record = filled.first(where: { isPinned || !$0.pins.isEmpty }),
             !filled.contains(where: { $0.node == id })
         {
             return Self.waiting(
@@ -227,6 +251,14 @@ extension DataPlacer {
             )
         }
         if allowed.count == fitting.count, filled.isEmpty { return .anyNode }
+        // Scaling down keeps the first slot, so that one gets the data.
+        if task.value.slot > 1, filled.contains(where: { $0.node == id && !$0.pins.isEmpty }),
+            turn.state.tasks(of: request.user.service.value.id, slot: 1).contains(where: {
+                $0.isStanding && $0.node == nil
+            })
+        {
+            return .nextTurn
+        }
         for need in needs {
             request.overviews[need.mount.name]?.unused?.removeAll { $0.node == id }
         }
@@ -255,11 +287,60 @@ extension DataPlacer {
 
     private func awaitsDeploy(_ user: VolumeUser, _ turn: inout Turn) -> Bool {
         let service = user.service.value
-        let limit = service.meta.createdAt.advanced(by: Self.deployPatience)
-        guard turn.time < limit, service.spec.annotations.stack != "", nodes.order.count > 1,
-            service.spec.task.placement?.constraints.isEmpty != false
+        guard service.spec.annotations.stack != "",
+            turn.time < service.meta.createdAt.endOfDeploy(after: turn.time)
         else { return false }
-        turn.wait(until: limit)
-        return true
+        let deploy = turn.lastDeploy(of: service.spec.annotations.stack)
+        let last = deploy?.start == service.history?.firstDeploy ? deploy?.last : nil
+        let limit = service.meta.createdAt.endOfDeploy(
+            after: last ?? service.meta.createdAt,
+            quietSeconds: Self.deploySeconds
+        )
+        if turn.time < limit { turn.wait(until: limit) }
+        return turn.time < limit
+    }
+}
+
+extension Scheduler.Turn {
+    mutating func lastDeploy(of stack: String) -> (start: Timestamp, last: Timestamp)? {
+        if let known = volumes.deploys[stack] { return known }
+        let deploy = state.lastDeploy(of: stack)
+        volumes.deploys[stack] = .some(deploy)
+        return deploy
+    }
+}
+
+extension ClusterState {
+    /// The global services or the others, by the volumes of their first slots.
+    func users(isGlobal: Bool) -> [String: [VolumeUser]] {
+        var all: [String: [VolumeUser]] = [:]
+        for (_, service) in services
+        where service.value.template.value.hasMounts && !service.value.isPendingDelete
+            && (service.value.spec.mode?.isByNode == true) == isGlobal
+        {
+            let user = VolumeUser(service, in: self)
+            for mount in user.mounts(inSlot: isGlobal ? 0 : 1) where mount.name.isVolumeName {
+                all[mount.name, default: []].append(user)
+            }
+        }
+        return all
+    }
+
+    /// Whether a task has been placed on the data that a service means by a name.
+    fileprivate func hasHome(_ mount: DataMount, for user: VolumeUser) -> Bool {
+        !volumes.uses(of: mount.name, by: user.name).isEmpty
+            || places(of: mount, inSlot: 1, nil, user).contains { node in
+                volumes[mount.name, node]?.globalWriters.isEmpty == false
+                    || !volumes.uses(of: mount.name, on: node, limit: 1).isEmpty
+            }
+    }
+
+    /// Whether the machine of a node that is down has joined again.
+    fileprivate func hasReturned(_ node: Node) -> Bool {
+        node.status.state == .down
+            && nodes.contains {
+                $0.value.value.hostname == node.hostname
+                    && $0.value.value.meta.createdAt > node.meta.createdAt
+            }
     }
 }

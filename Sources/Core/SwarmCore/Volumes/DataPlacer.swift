@@ -21,6 +21,7 @@ struct DataPlacer {
         let user: VolumeUser
         let filter: NodeFilter
         var overviews: [String: VolumeOverview] = [:]
+        var twins: [String: [NodeID: VolumeUser]] = [:]
     }
 
     /// One mount of a waiting task.
@@ -56,10 +57,17 @@ struct DataPlacer {
             DataNeed(mount: mount, use: uses[mount.name])
         }
         if let node = task.value.node {
-            return obstacle(to: task, needs, on: node, &request, turn) ?? .anyNode
+            if let wait = obstacle(to: task, needs, on: node, &request, &turn) { return wait }
+            if needs.contains(where: { hasStoppingWriter($0, on: node, &request, turn) }) {
+                return .wait(.waitsForOldTask, "waits for the task before it")
+            }
+            let new = mounts.filter {
+                $0.isWritten && !turn.state.isKnown(request.user, to: $0.name, on: node)
+            }
+            return claim(new, for: task, .anyNode, &turn)
         }
         if turn.state.needsSurvey(mounts, of: task.value.serviceSlot, request.user),
-            let wait = awaitSurvey(task, needs, &turn)
+            let wait = awaitSurvey(task, needs, request.user, &turn)
         {
             return wait
         }
@@ -82,7 +90,7 @@ struct DataPlacer {
         }
         let atData = verdictAtData(for: task, needs, &request, &turn)
         if case .wait? = atData { return atData ?? .nextTurn }
-        let isSettled = atData != nil && needs.allSatisfy { $0.use?.isSuperseded == false }
+        let isSettled = atData != nil && needs.allSatisfy { $0.use?.isNew == false }
         let verdict =
             atData ?? verdictElsewhere(for: task, needs, uses.map(\.value), &request, &turn)
         return isSettled ? verdict : claim(mounts, for: task, verdict, &turn)
@@ -99,10 +107,7 @@ struct DataPlacer {
         guard let first = placed.first else { return nil }
         var binding: [DataNeed] = []
         for need in placed {
-            let isShared = overview(of: need.mount, &request, turn).isShared
-            let isPinned =
-                need.mount.isPinned
-                || isShared && need.places.contains { turn.state.isPinned(need.mount, on: $0) }
+            let isPinned = need.places.contains { turn.state.isPinned(need.mount, on: $0) }
             if let wait = ambiguity(of: need, isPinned: isPinned, task, &request, &turn) {
                 return wait
             }
@@ -115,13 +120,13 @@ struct DataPlacer {
             }
         }
         guard var node = options.first else { return split(binding, task, turn) }
-        if binding.isEmpty, let joined = joinWriter(task, needs, &request, turn) { return joined }
+        if binding.isEmpty, let joined = joinWriter(task, needs, &request, &turn) { return joined }
         if options.count > 1,
             let best = best(of: options.compactMap(nodes.place), for: task, request)
         {
             node = nodes.loads[best].node.id
         }
-        if let wait = obstacle(to: task, needs, on: node, &request, turn) { return wait }
+        if let wait = obstacle(to: task, needs, on: node, &request, &turn) { return wait }
         return verdict(
             for: task,
             on: node,
@@ -165,7 +170,12 @@ struct DataPlacer {
             let isAwaited =
                 !isPinned
                 && peers.contains { $0.isSingle && $0.sources.contains(where: \.isPinned) }
-            guard request.user.isSingle && need.mount.isPinned || isAwaited else { return nil }
+            // It follows a removed service that had pinned several copies.
+            let isHeir =
+                isPinned && need.mount.isWritten && records.allSatisfy(turn.state.hasNoUser)
+            guard request.user.isSingle && (need.mount.isPinned || isHeir) || isAwaited else {
+                return nil
+            }
             records.removeAll { $0.isEmpty || $0.mark.kind == .remote }
         }
         guard records.count > 1 else { return nil }
@@ -182,25 +192,62 @@ struct DataPlacer {
         _ needs: [DataNeed],
         on node: NodeID,
         _ request: inout VolumeRequest,
-        _ turn: borrowing Turn
+        _ turn: inout Turn
     ) -> Verdict? {
+        let slot = task.value.serviceSlot
         for need in needs {
-            guard let record = turn.state.volumes[need.mount.name, node] else { continue }
-            var why = turn.state.obstacle(
-                to: need.mount,
-                at: record,
-                need.use,
-                of: task.value.serviceSlot
-            )
-            if why == nil, overview(of: need.mount, &request, turn).isShared,
-                let twin = turn.state.twin(of: request.user, need.mount, on: node)
+            if let record = turn.state.volumes[need.mount.name, node],
+                let why = turn.state.obstacle(to: need.mount, at: record, need.use, of: slot)
             {
-                why =
-                    "\(twin) writes to it with the same image and command; remove \(twin), or give \(request.user.name) the label \(ServiceLabel.volumes)=shared"
+                return Self.waiting(for: [record], why)
             }
-            if let why { return Self.waiting(for: [record], why) }
+            if need.use?.node == node && need.use?.isNew == false
+                || turn.state.isKnown(request.user, to: need.mount.name, on: node)
+            {
+                continue
+            }
+            if let twin = twins(need.mount, &request, &turn)[node] {
+                let record = turn.state.record(of: need.mount.name, on: node)
+                return waiting(for: twin, at: record, need.mount, request.user, &turn)
+            }
         }
         return nil
+    }
+
+    /// The nodes on which a task would be a second writer, each with the first.
+    func twins(
+        _ mount: DataMount,
+        _ request: inout VolumeRequest,
+        _ turn: inout Turn
+    ) -> [NodeID: VolumeUser] {
+        if let known = request.twins[mount.name] { return known }
+        if turn.volumes.globals == nil { turn.volumes.globals = turn.state.users(isGlobal: true) }
+        let globals = turn.volumes.globals?[mount.name] ?? []
+        let found = turn.state.twins(of: request.user, mount, globals: globals)
+        request.twins[mount.name] = found
+        return found
+    }
+
+    private func waiting(
+        for twin: VolumeUser,
+        at record: VolumeRecord,
+        _ mount: DataMount,
+        _ user: VolumeUser,
+        _ turn: inout Turn
+    ) -> Verdict {
+        if user.isMissing(twin), !user.hasVariables(of: twin),
+            !turn.state.isPinned(mount, on: record.node),
+            let deploy = turn.lastDeploy(of: user.service.value.spec.annotations.stack),
+            deploy.start == user.service.value.history?.firstDeploy,
+            case let end = deploy.start.endOfDeploy(after: deploy.last), turn.time < end
+        {
+            turn.wait(until: end)
+            return .wait(.waitsForHome, "waiting for the rest of the deploy")
+        }
+        return Self.waiting(
+            for: [record],
+            "\(twin.name) writes to it with the same image and command; remove \(twin.name), or give \(user.name) the label \(ServiceLabel.volumes)=shared"
+        )
     }
 
     static func waiting(for records: [VolumeRecord], _ why: String) -> Verdict {
@@ -268,6 +315,16 @@ struct DataPlacer {
         _ request: inout VolumeRequest,
         _ turn: borrowing Turn
     ) -> Bool {
+        // Global tasks have no uses.
+        let globals = turn.state.volumes[need.mount.name, node]?.globalWriters ?? []
+        if need.mount.isWritten,
+            globals.contains(where: { turn.state.findService(named: $0) == nil }),
+            turn.state.liveTasks(mounting: [need.mount.name], on: node).contains(where: {
+                $0.slot == 0 && $0.service.flatMap(turn.state.service)?.isPendingDelete == true
+            })
+        {
+            return true
+        }
         var uses = need.use.map { [$0] } ?? []
         if need.mount.isWritten, overview(of: need.mount, &request, turn).isShared {
             uses += turn.state.volumes.uses(of: need.mount.name, on: node, limit: 1).filter(

@@ -16,6 +16,9 @@ package enum VolumePolicy: Hashable, Sendable {
         default: self = .preferred
         }
     }
+
+    /// Whether the label pins the service's volumes.
+    var pins: Bool { self == .pinned || self == .shared }
 }
 
 /// The mounts of a spec whose data is on one node.
@@ -64,7 +67,7 @@ package struct LocalMounts: Equatable, Sendable {
                 ? isVolume || mount.kind == .bind
                 : policy != .anywhere && isVolume && !mount.isReadOnly
             if isKept, keptNames.insert(mount.source).inserted { kept.append(mount.source) }
-            let isPinned = policy == .pinned || policy == .shared
+            let isPinned = policy.pins
             guard policy != .anywhere, isVolume || isPinned && mount.kind == .bind else { continue }
             if let known = places[mount.source] {
                 all[known].isWritten = all[known].isWritten || !mount.isReadOnly

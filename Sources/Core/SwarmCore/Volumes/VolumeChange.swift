@@ -19,6 +19,8 @@ package struct VolumeChange: Hashable, Sendable {
         case report = 9
         /// All live nodes were asked.
         case surveyed = 10
+        /// `waggle volume unpin`; slot 0 stands for all tasks of the service.
+        case unpin = 11
     }
 
     package var step: Step
@@ -28,7 +30,7 @@ package struct VolumeChange: Hashable, Sendable {
     /// A random number that tells one move or choice from the next.
     package var id: UInt64
     package var reports: [VolumeReport] = []
-    /// For `surveyed`; see `VolumeTable.Common`.
+    /// For `surveyed`, see `VolumeTable.Common`; for `report`, see `VolumeRecord.aliveAfter`.
     package var time = Timestamp.zero
     package var silentNodes: [NodeID] = []
 
@@ -45,20 +47,25 @@ package struct VolumeChange: Hashable, Sendable {
 
 extension ClusterState {
     mutating func change(_ change: VolumeChange, _ stamp: Stamp) throws(Rejection) {
-        guard rulesVersion >= .volumes else {
+        guard rulesVersion >= (change.step == .unpin ? .pins : .volumes) else {
             throw Rejection(.failedPrecondition, "upgrade Waggle on all managers first")
         }
         switch change.step {
         case .choose: try choose(change, stamp)
         case .accept: try accept(change, stamp)
+        case .unpin: try unpin(change.slot, stamp)
         case .begin: try beginMove(change, stamp)
         case .renew, .install, .finish, .cancel: try continueMove(change, stamp)
         case .pinByDefault, .failOverByDefault:
             volumes.common.isPinnedByDefault = change.step == .pinByDefault
+            if change.step == .failOverByDefault {
+                endPins(in: volumes.allRecords, stamp, where: \.isByDefault)
+            }
             for service in allServices { findUses(of: service, stamp) }
         case .report:
             guard nodes[change.node] != nil else { throw .missing("node", change.node) }
             for report in change.reports { take(report, from: change.node, stamp) }
+            noteAlive(change.node, after: change.time, stamp)
         case .surveyed:
             volumes.common.surveyedAt = max(volumes.common.surveyedAt, change.time)
             volumes.common.silentNodes = change.silentNodes

@@ -8,39 +8,89 @@ package struct VolumeProblem: Hashable, Sendable {
 extension ClusterState {
     /// What the operator has to decide about volumes; each manager lists it.
     package var volumeProblems: [VolumeProblem] {
-        let diverged = divergedCopies
-        return services.lazy.map(\.value).filter {
+        var copies = OtherCopies(
+            diverged: Dictionary(
+                grouping: volumes.allRecords.filter { $0.mark.kind == .diverged },
+                by: \.name
+            )
+        )
+        return services.map(\.value).filter {
             $0.value.template.value.hasMounts && !$0.value.isPendingDelete
         }
-        .flatMap { volumeProblems(of: VolumeUser($0, in: self), diverged) }
+        .flatMap { volumeProblems(of: VolumeUser($0, in: self), &copies) }
     }
 
-    private var divergedCopies: [String: [VolumeRecord]] {
-        Dictionary(grouping: volumes.allRecords.filter { $0.mark.kind == .diverged }, by: \.name)
+    /// By the names of volumes.
+    private struct OtherCopies {
+        let diverged: [String: [VolumeRecord]]
+        /// Filled as the names come up.
+        var unused: [String: [VolumeRecord]] = [:]
     }
 
-    private func volumeProblems(
-        of user: VolumeUser,
-        _ diverged: [String: [VolumeRecord]]
-    ) -> [VolumeProblem] {
+    /// The copies with files that no service uses, and of which the operator does not know that.
+    func unusedCopies(of name: String) -> [VolumeRecord] {
+        guard name.isVolumeName else { return [] }
+        return volumes.records(of: name).filter { record in
+            record.mark.kind == .current && record.stage != .planned && !record.isEmpty
+                && !record.isMissing && !record.isAccepted
+                && volumes.move(of: name, on: record.node) == nil && hasNoUser(record)
+        }
+    }
+
+    func hasNoUser(_ record: VolumeRecord) -> Bool {
+        volumes.uses(of: record.name, on: record.node, limit: 1).allSatisfy { active($0) == nil }
+            && activeGlobalWriters(of: record).isEmpty
+            && liveTasks(mounting: [record.name], on: record.node).allSatisfy {
+                $0.service.flatMap(service)?.isPendingDelete != false
+            }
+    }
+
+    /// The hostname of a node with data that a service may be meant to run on, and does not.
+    private func passedOver(
+        _ mount: DataMount,
+        by user: VolumeUser,
+        _ copies: inout OtherCopies
+    ) -> String? {
+        // Replicas without a pin leave copies on many nodes, as in Docker.
+        guard mount.isOwner, user.isSingle || mount.isPinned && mount.isWritten else { return nil }
+        let found = copies.unused[mount.name] ?? unusedCopies(of: mount.name)
+        copies.unused[mount.name] = found
+        return found.first?.hostname
+    }
+
+    private func volumeProblems(of user: VolumeUser, _ copies: inout OtherCopies) -> [VolumeProblem]
+    {
         var texts: [String] = []
         for mount in user.isGlobal ? user.mounts(inSlot: 0) : [] where mount.isPinned {
             texts += volumes.records(of: mount.name).filter(\.isMissing).map {
                 "the volume \($0.name) of \(user.name) on \($0.hostname) was removed; restore it if you can, then run 'waggle volume accept \(user.name)'"
             }
+            if rulesVersion >= .pins, let other = passedOver(mount, by: user, &copies),
+                countTasks(of: user.service.value.id, where: { $0.value.isServing }) > 0
+            {
+                texts.append(
+                    "\(user.name) has no task on \(other), which has data in its volume \(mount.name); let it run there, or go on without that data with 'waggle volume accept \(user.name)'"
+                )
+            }
         }
-        for (slot, uses) in volumes.slots(of: user.name) {
-            for (name, use) in uses where user.mount(name, inSlot: slot) != nil {
-                let other = diverged[use.name]?.first { $0.mark.data == use.data }
-                guard let text = problem(of: use, user, diverged: other) else { continue }
+        // One task speaks for all replicas.
+        var named: Set<String> = []
+        for (slot, uses) in user.isGlobal ? SortedMap() : volumes.slots(of: user.name) {
+            for (name, use) in uses {
+                guard let mount = user.mount(name, inSlot: slot) else { continue }
+                let isKnown = use.isAccepted && rulesVersion < .pins || !named.insert(name).inserted
+                let diverged = copies.diverged[name]?.first { $0.mark.data == use.data }
+                let other =
+                    (use.isWriter ? diverged?.hostname : nil)
+                    ?? (isKnown ? nil : passedOver(mount, by: user, &copies))
+                guard let text = problem(of: use, user, otherData: other) else { continue }
                 if user.isJob || slot == 1 || !tasks(in: use.slot).isEmpty { texts.append(text) }
             }
         }
         return texts.map { VolumeProblem(service: user.name, text: $0) }
     }
 
-    private func problem(of use: VolumeUse, _ user: VolumeUser, diverged: VolumeRecord?) -> String?
-    {
+    private func problem(of use: VolumeUse, _ user: VolumeUser, otherData: String?) -> String? {
         let record = record(of: use.name, on: use.node)
         var task: String { name(of: use.slot) }
         func advice(_ hostname: String) -> String {
@@ -61,9 +111,7 @@ extension ClusterState {
             return
                 "the volume \(use.name) of \(task) on \(record.hostname) is outdated; start the node that has the current copy"
         }
-        if let other = use.passedOver != ""
-            ? use.passedOver : use.isWriter ? diverged?.hostname : nil
-        {
+        if let other = otherData {
             return
                 "\(task) uses the volume \(use.name) on \(record.hostname), which has other data on \(other); \(advice(other))"
         }

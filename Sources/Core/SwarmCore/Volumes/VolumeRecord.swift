@@ -17,6 +17,13 @@ package struct VolumeRecord: Hashable, Sendable {
     package var wasPinned = false
     /// Whether a move has brought it here, and no task has started on it yet.
     package var isMoved = false
+    package var pins: [VolumePin] = []
+    /// The global services that have written to it; their tasks have no uses.
+    package var globalWriters: [String] = []
+    /// Whether the operator knows that no service uses it.
+    package var isAccepted = false
+    /// Its node was still alive after this time, at which another node with its hostname joined.
+    package var aliveAfter = Timestamp.zero
 
     /// A record of a volume that may not exist yet.
     package init(_ name: String, on node: NodeID) { (self.name, self.node) = (name, node) }
@@ -45,12 +52,12 @@ package struct VolumeUse: Hashable, Sendable {
     package var isHeld = false
     /// Where its last task has started, if that is another node.
     package var awayOn: NodeID?
-    /// The hostname of a node that had a volume with this name and contents at the first placement.
+    /// Only rules 4 to 6 store this, and nothing reads it.
     package var passedOver = ""
     /// Whether the operator knows that it runs apart from the data of other services.
     package var isAccepted = false
-    /// Whether another service has begun to write to the volume while this one did not run.
-    package var isSuperseded = false
+    /// Whether it has not run on the data yet, or not since another service has taken its place.
+    package var isNew = false
 
     /// A use that has no data yet.
     package init(_ slot: ServiceSlot, of name: String) { (self.slot, self.name) = (slot, name) }

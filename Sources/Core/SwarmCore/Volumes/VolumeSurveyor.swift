@@ -50,9 +50,13 @@ package struct VolumeSurveyor: Engine, Sendable {
         var sources: [String] = []
         /// The nodes with records that are down or removed, and may have joined again.
         var absent: Set<NodeID> = []
+        /// The last `aliveAfter`, which may show that this node is no successor.
+        var aliveAfter = Timestamp.zero
         /// When the newest task was created that has waited for a survey.
         var time = Timestamp.zero
         var unmarked: [VolumeClaim] = []
+        /// When the newest other node with its hostname joined, unless its records know that.
+        var namesake = Timestamp.zero
         /// Its tasks with volumes that do not start.
         var waiting: [TaskID] = []
     }
@@ -71,6 +75,7 @@ package struct VolumeSurveyor: Engine, Sendable {
 
     private var state = ClusterState()
     private var reporters: [NodeID: Reporter] = [:]
+    private var awayNodes: [NodeID] = []
     private var time = Timestamp.zero
     /// The `surveyed` that is on its way, or was applied last.
     private var conclusion: VolumeChange?
@@ -143,10 +148,14 @@ package struct VolumeSurveyor: Engine, Sendable {
             }
         }
         time = max(time, new.awaitedSurvey?.time ?? .zero)
-        common.time = time
+        (common.time, awayNodes) = (time, new.awayNodes)
+        // Unordered: only the latest counts.
+        common.aliveAfter = records.values.joined().lazy.map(\.aliveAfter).max() ?? .zero
         common.absent = Set(
             records.keys.filter { new.find($0)?.value.status.state ?? .down == .down }
         )
+        let namesakes = Dictionary(grouping: new.nodes.map(\.value), by: \.value.hostname)
+            .mapValues { $0.map { ($0.value.meta.createdAt, $0.value.id) }.sorted(by: >).prefix(2) }
         var kept = reporters.filter { $0.value.open != nil }
         for (id, node) in new.nodes
         where node.value.reportsVolumes && (records[id] != nil || !common.sources.isEmpty) {
@@ -161,6 +170,12 @@ package struct VolumeSurveyor: Engine, Sendable {
                     && ($0.stage != .planned || $0.mark.generation > 0)
             }
             reporter.occasion.waiting = waiting[id] ?? []
+            if new.rulesVersion >= .pins,
+                let joinedAt = namesakes[node.value.hostname]?.first(where: { $1 != id })?.0,
+                records[id]?.contains(where: { $0.aliveAfter < joinedAt }) == true
+            {
+                reporter.occasion.namesake = joinedAt
+            }
             kept[id] = reporter
         }
         reporters = kept
@@ -185,7 +200,8 @@ package struct VolumeSurveyor: Engine, Sendable {
             trial.take(report, from: node, Stamp(version: state.applied, time: .zero))
             if !trial.changes.isEmpty { change.reports.append(report) }
         }
-        if change.reports.isEmpty {
+        change.time = reporters[node]?.asked.namesake ?? .zero
+        if change.reports.isEmpty, change.time == .zero {
             finish(node, isComplete: true, at: now)
         } else {
             outputs.append(.propose(change))
@@ -214,9 +230,11 @@ package struct VolumeSurveyor: Engine, Sendable {
         // A node that stays silent delays only the first task.
         change.time = reporters.values.filter { !$0.isSilent }.map(\.answered).min() ?? time
         let known = state.volumes.common
-        change.silentNodes = reporters.filter { id, reporter in
-            reporter.isSilent || reporter.due == .zero && known.silentNodes.contains(id)
-        }.keys.sorted()
+        change.silentNodes = Set(awayNodes).union(
+            reporters.filter { id, reporter in
+                reporter.isSilent || reporter.due == .zero && known.silentNodes.contains(id)
+            }.keys
+        ).sorted()
         let isNews =
             change.time > known.surveyedAt
             || !known.silentNodes.allSatisfy(change.silentNodes.contains)
@@ -261,6 +279,13 @@ extension ClusterState {
             else { continue }
             change.time = task.value.meta.createdAt
         }
-        return change.time > volumes.common.surveyedAt ? change : nil
+        guard change.time > volumes.common.surveyedAt else { return nil }
+        change.silentNodes = awayNodes
+        return change
+    }
+
+    /// The nodes that cannot be asked now.
+    fileprivate var awayNodes: [NodeID] {
+        nodes.filter { $0.value.value.awaySince != nil }.map(\.key)
     }
 }

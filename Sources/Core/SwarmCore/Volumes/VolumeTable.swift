@@ -7,7 +7,7 @@ package struct VolumeTable: Equatable, Sendable {
         package var moves: [VolumeMove] = []
         /// The live nodes were asked for the volumes of all tasks that were created up to this time.
         package var surveyedAt = Timestamp.zero
-        /// Those of them that did not answer.
+        /// The nodes that did not answer then, or were away.
         package var silentNodes: [NodeID] = []
         /// Whether the state comes from a backup or a recovery, so that disks may know more.
         package var isRestored = false
@@ -78,6 +78,13 @@ package struct VolumeTable: Equatable, Sendable {
     /// The services that use a name on any node.
     func services(using name: String) -> [String] {
         users.keys(from: Pair(name, "")) { $0.first == name }.map(\.second)
+    }
+
+    /// The uses of a name by all slots of one service.
+    func uses(of name: String, by service: String) -> [VolumeUse] {
+        (users[Pair(name, service)] ?? Users()).compactMap { place, _ in
+            use(of: name, by: ServiceSlot(service: service, slot: place.second))
+        }
     }
 
     /// The uses of one record; `limit`: at most so many of each service.

@@ -57,6 +57,12 @@ package struct VolumeUser: Sendable {
     var isJob: Bool { service.value.spec.mode?.isJob == true }
     var isGlobal: Bool { service.value.spec.mode?.isByNode == true }
 
+    /// Its local volumes in its first slot, whatever its label says.
+    var volumeNames: [String] {
+        let all = local.volumes.map { DataMount(name: $0, isWritten: false, isPinned: false) }
+        return expanded(all, inSlot: isGlobal ? 0 : 1).map(\.name)
+    }
+
     /// The mounts of one slot's tasks.
     package func mounts(inSlot slot: UInt64) -> [DataMount] { expanded(sources, inSlot: slot) }
 
@@ -76,15 +82,6 @@ package struct VolumeUser: Sendable {
         )
         task.jobIteration = service.value.jobStatus?.iteration
         return local.expanded(sources, for: task)
-    }
-
-    /// Whether both have the same command and image repository.
-    func runsSameProgram(as other: VolumeUser) -> Bool {
-        guard let own = service.value.spec.task.container,
-            let other = other.service.value.spec.task.container
-        else { return false }
-        return own.command + own.arguments == other.command + other.arguments
-            && ImageName(own.image).repository == ImageName(other.image).repository
     }
 }
 

@@ -102,6 +102,8 @@ struct SwarmRoutes: Sendable {
         case ("volumes", "GET"): return .json(try await ServiceRoutes(swarm: swarm).volumes())
         case ("volumes/accept", "POST"):
             return .json(try await ServiceRoutes(swarm: swarm).acceptVolumes(of: parameter("task")))
+        case ("volumes/unpin", "POST"):
+            return .json(try await ServiceRoutes(swarm: swarm).unpinVolumes(of: parameter("task")))
         case ("volumes/default", "GET"), ("volumes/default", "POST"):
             let value = request.method == "POST" ? parameter("value") : nil
             return .json(try await ServiceRoutes(swarm: swarm).volumeDefault(value))
@@ -122,7 +124,7 @@ struct SwarmRoutes: Sendable {
             ("volumes", _), ("problems", _), ("zone", _), ("export", _), ("departure", _):
             return RouteError.method(request.method, allowed: ["GET", "HEAD"]).response
         case ("restore", _), ("reconnect", _), ("jobs/run", _), ("rebalance", _),
-            ("volumes/move", _), ("volumes/accept", _), ("query", _):
+            ("volumes/move", _), ("volumes/accept", _), ("volumes/unpin", _), ("query", _):
             return RouteError.method(request.method, allowed: ["POST"]).response
         default: return RouteError.notFound(request.path).response
         }

@@ -34,11 +34,11 @@ extension ServiceRoutes {
     /// Lets a task, or all tasks of a service, go on with the volumes that they have now.
     package func acceptVolumes(of name: String) async throws(DockerFault) -> JSONValue {
         let state = try await state(isWriting: true)
-        let service =
-            state.service(named: name)?.name ?? (state.volumes.slots(of: name).isEmpty ? nil : name)
-        var slot = ServiceSlot(service: service ?? "", slot: 0)
-        if service == nil { slot = try state.serviceSlot(named: name) }
-        let change = VolumeChange(.accept, slot, id: KernelRandom.uint64())
+        let change = VolumeChange(
+            .accept,
+            try Self.slots(named: name, in: state),
+            id: KernelRandom.uint64()
+        )
         let left = Set(try await propose(change, in: state).volumeProblems)
         return [
             "accepted": .strings(
@@ -47,6 +47,27 @@ extension ServiceRoutes {
                 }
             )
         ]
+    }
+
+    /// Ends the pins of the volumes of a task, or of all tasks of a service.
+    package func unpinVolumes(of name: String) async throws(DockerFault) -> JSONValue {
+        let state = try await state(isWriting: true)
+        let isPinner = !state.pinnedRecords(of: ServiceSlot(service: name, slot: 0)).isEmpty
+        let slot =
+            isPinner ? ServiceSlot(service: name, slot: 0) : try Self.slots(named: name, in: state)
+        try await propose(VolumeChange(.unpin, slot), in: state)
+        return ["unpinned": .strings(Set(state.pinnedRecords(of: slot).map(\.name)).sorted())]
+    }
+
+    /// A task's slot, or slot 0 for a service, which may have been removed.
+    private static func slots(
+        named name: String,
+        in state: ClusterState
+    ) throws(DockerFault) -> ServiceSlot {
+        let service =
+            state.service(named: name)?.name ?? (state.volumes.slots(of: name).isEmpty ? nil : name)
+        if let service { return ServiceSlot(service: service, slot: 0) }
+        return try state.serviceSlot(named: name)
     }
 
     /// Tries the change first, since a manager with earlier rules would halt at the command.

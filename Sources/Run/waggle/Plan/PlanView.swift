@@ -33,6 +33,13 @@ struct PlanView {
         lines += list("sharedVolumes").map {
             "! \(Table.cell($0["task"])) and \(Table.cell($0["service"])) would both write to \(Table.cell($0["volume"]))"
         }
+        lines += list("splitVolumes").map { item in
+            let volumes = (item["volumes"]?.arrayValue ?? []).map {
+                "\(Table.cell($0["name"])) on \(Table.cell($0["node"]))"
+            }
+            return "! the volumes of \(Table.cell(item["service"])) would be on different nodes: "
+                + volumes.joined(separator: ", ")
+        }
         lines += list("refused").map { "! refused: \(Table.cell($0))" }
         if report["complete"] == false {
             lines.append("! the update is too long to list all of its tasks")

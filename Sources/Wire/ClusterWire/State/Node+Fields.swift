@@ -21,6 +21,7 @@ extension Node: WireMessage {
         coder.message(1002, &reason)
         coder.time(1003, &stateSince)
         coder.id(1004, &formerID)
+        coder.time(1005, &leftAt)
     }
 }
 

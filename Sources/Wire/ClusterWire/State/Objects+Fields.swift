@@ -117,6 +117,7 @@ extension Service: WireMessage {
         coder.message(12, &jobStatus)
         coder.message(1002, &reason)
         coder.time(1003, &rebalancesSince)
+        coder.message(1004, &history)
     }
 }
 

@@ -60,6 +60,31 @@ extension VolumeRecord: WireMessage {
         coder.flag(8, &wasLost)
         coder.flag(9, &wasPinned)
         coder.flag(10, &isMoved)
+        coder.messages(11, &pins)
+        coder.texts(12, &globalWriters)
+        coder.flag(13, &isAccepted)
+        coder.time(14, &aliveAfter)
+    }
+}
+
+extension VolumePin: WireMessage {
+    package static var empty: Self { Self(by: "", isByDefault: false) }
+
+    package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
+        coder.text(1, &service)
+        coder.flag(2, &isByDefault)
+    }
+}
+
+extension ServiceHistory: WireMessage {
+    package static var empty: Self { Self() }
+
+    package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
+        coder.time(1, &firstDeploy)
+        coder.time(2, &lastDeploy)
+        coder.time(3, &writtenAt)
+        coder.time(4, &imageSince)
+        coder.ids(5, &missing)
     }
 }
 
@@ -79,7 +104,7 @@ extension VolumeUse: WireMessage {
         coder.id(10, &awayOn)
         coder.text(11, &passedOver)
         coder.flag(12, &isAccepted)
-        coder.flag(13, &isSuperseded)
+        coder.flag(13, &isNew)
     }
 }
 
@@ -104,7 +129,7 @@ extension VolumeTable.Common: WireMessage {
         coder.flag(1, &isPinnedByDefault)
         coder.messages(2, &moves)
         coder.time(3, &surveyedAt)
-        coder.nodes(4, &silentNodes)
+        coder.ids(4, &silentNodes)
         coder.flag(5, &isRestored)
     }
 }
@@ -119,15 +144,15 @@ extension VolumeChange: WireMessage {
         coder.number(4, &id)
         coder.messages(5, &reports)
         coder.time(6, &time)
-        coder.nodes(7, &silentNodes)
+        coder.ids(7, &silentNodes)
     }
 }
 
 extension FieldCoder {
-    fileprivate mutating func nodes(_ field: Int, _ value: inout [NodeID]) {
+    fileprivate mutating func ids<Kind>(_ field: Int, _ value: inout [ObjectID<Kind>]) {
         var all = value.map(\.description)
         texts(field, &all)
-        value = all.compactMap { NodeID($0) }
+        value = all.compactMap { ObjectID($0) }
         if value.count != all.count { refuse(field) }
     }
 }

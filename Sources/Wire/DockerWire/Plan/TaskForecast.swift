@@ -6,7 +6,7 @@ struct TaskForecast {
     /// The parts of the plan's document.
     private(set) var lists: [(key: String, list: [JSONValue])] = [
         ("started", []), ("restarted", []), ("stopped", []), ("unplaced", []),
-        ("leavingVolumes", []), ("sharedVolumes", []),
+        ("leavingVolumes", []), ("sharedVolumes", []), ("splitVolumes", []),
     ]
     private(set) var isComplete = true
 
@@ -54,23 +54,36 @@ struct TaskForecast {
             }
         }
         let sharing = new.flatMap { task in
-            forecast.state.otherWriters(beside: task).filter {
-                known.volumes.use(of: $0.name, by: task.serviceSlot) == nil
+            forecast.state.otherWriters(beside: task).filter { volume, _ in
+                known.volumes.use(of: volume, by: task.serviceSlot) == nil
+                    && known.volumes[volume, task.node ?? .none]?.globalWriters
+                        .contains(task.serviceSlot.service) != true
             }
             .map {
-                [
-                    "task": name(task), "volume": .string($0.name),
-                    "service": .string($0.slot.service),
-                ] as JSONValue
+                ["task": name(task), "volume": .string($0), "service": .string($1)] as JSONValue
             }
         }
         let all = [
             new.filter { !taken.contains(Forecast.Place($0)) }.map(name),
             new.filter { taken.contains(Forecast.Place($0)) }.map(name), stopped.map(name),
             unplaced.map { ["task": name($0), "reason": .optional($0.reason?.text)] }, leaving,
-            sharing,
+            sharing, Self.splits(known, forecast.state),
         ]
         lists = zip(lists, all).map { ($0.key, $1) }
+    }
+
+    /// The services whose volumes come to be on different nodes.
+    private static func splits(_ before: ClusterState, _ after: ClusterState) -> [JSONValue] {
+        after.allServices.filter(\.isShown).compactMap { service in
+            let records = after.splitVolumes(of: service.name)
+            guard !records.isEmpty, before.splitVolumes(of: service.name).isEmpty else {
+                return nil
+            }
+            let volumes = records.map {
+                ["name": .string($0.name), "node": .string($0.hostname)] as JSONValue
+            }
+            return ["service": .string(service.name), "volumes": .array(volumes)]
+        }
     }
 
     /// The volumes whose data a new task does not get, by their nodes; it may no longer mount them.

@@ -37,6 +37,8 @@ package struct Node: Hashable, TreeValue {
     package var reason: Reason?
     /// Its id in the swarm that this one was imported from; constraints may name either.
     package var formerID: NodeID?
+    /// Stored from rules 7 on; see `awaySince`.
+    package var leftAt: Timestamp?
 
     package init(id: NodeID, meta: Meta, spec: NodeSpec) {
         self.id = id
@@ -49,6 +51,12 @@ package struct Node: Hashable, TreeValue {
     /// Whether new tasks may be placed on the node.
     var takesTasks: Bool {
         status.state == .ready && spec.availability == .active && description?.problem == nil
+    }
+
+    /// Since when it has been down or unable to run tasks; nil if it is neither.
+    var awaySince: Timestamp? {
+        if status.state == .down { return leftAt ?? stateSince }
+        return description?.problem == nil ? nil : leftAt ?? meta.updatedAt
     }
 }
 

@@ -19,6 +19,8 @@ package struct Service: Hashable, TreeValue {
     /// Whether the service is removed, with its allocations, once its last task is.
     package var isPendingDelete = false
     package var reason: Reason?
+    /// Nil if no user has written it since rules 7.
+    package var history: ServiceHistory?
 
     package init(id: ServiceID, meta: Meta, spec: ServiceSpec) {
         self.id = id

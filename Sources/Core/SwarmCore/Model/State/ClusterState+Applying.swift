@@ -195,7 +195,9 @@ extension ClusterState {
         if let why = unready(for: version) { throw Rejection(.failedPrecondition, why) }
         let beginsHomes = rulesVersion < .homes && version >= .homes
         let beginsVolumes = rulesVersion < .volumes && version >= .volumes
+        let beginsPins = rulesVersion < .pins && version >= .pins
         rulesVersion = version
+        defer { if beginsPins { convertPins(stamp) } }
         if beginsHomes { for service in allServices { findHomes(of: service, stamp) } }
         guard beginsVolumes else { return }
         for service in allServices.sorted(by: {

@@ -164,6 +164,9 @@ extension ClusterState {
         var new = old.value
         change(&new)
         new.meta.touch(stamp)
+        if rulesVersion >= .pins {
+            new.leftAt = new.awaySince == nil ? nil : old.value.awaySince ?? stamp.time
+        }
         write(new, over: old, stamp)
     }
 }

@@ -19,6 +19,7 @@ extension ClusterState {
             service.jobStatus = JobStatus()
             service.jobStatus?.lastExecution = stamp.time
         }
+        noteDeploy(of: &service, isNew: true, stamp)
         write(service, over: nil, stamp)
         noteImage(of: spec, after: nil)
         findUses(of: service, stamp)
@@ -37,7 +38,9 @@ extension ClusterState {
             throw .outOfSequence(old.value.meta.version)
         }
         try check(spec, of: old.value)
-        writeSpec(replaced(old.value, spec, stamp), over: old, stamp)
+        var new = replaced(old.value, spec, stamp)
+        noteDeploy(of: &new, isNew: false, stamp)
+        writeSpec(new, over: old, stamp)
         noteImage(of: spec, after: old.value.spec)
     }
 
@@ -124,6 +127,8 @@ extension ClusterState {
             != VolumePolicy(old.value.spec.annotations.labels)
         {
             findUses(of: new, stamp)
+        } else if new.spec.mode != old.value.spec.mode {
+            notePins(of: new, stamp)
         }
     }
 
@@ -137,6 +142,10 @@ extension ClusterState {
         let template = TaskTemplate(spec)
         if template != old.template.value { new.template = Shared(template) }
         if !spec.makesSameTasks(as: old.spec) { new.specVersion = stamp.version }
+        if rulesVersion >= .pins, spec.task.container?.image != old.spec.task.container?.image {
+            new.history = old.history ?? ServiceHistory()
+            new.history?.imageSince = stamp.time
+        }
         // As in Docker, a job runs again with an unchanged spec too.
         let runsAgain =
             rulesVersion >= .reruns && spec.annotations.labels[ServiceLabel.schedule] == nil

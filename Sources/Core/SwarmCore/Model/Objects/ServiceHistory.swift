@@ -1,0 +1,69 @@
+/// What the deploys of a service have left to remember.
+///
+/// `docker stack deploy` sends its services one by one, and nothing marks its end. So a deploy is a
+/// series of writes to one stack without a pause, and is named by the time of the first.
+package struct ServiceHistory: Hashable, Sendable {
+    /// The deploy that has created the service; nil if it is imported, or older than rules 7.
+    package var firstDeploy: Timestamp?
+    package var lastDeploy = Timestamp.zero
+    package var writtenAt = Timestamp.zero
+    /// When it got its image; nil if that is not known.
+    package var imageSince: Timestamp?
+    /// The older services of its stack that mount one of its volumes, and were in no deploy with it.
+    package var missing: [ServiceID] = []
+
+    /// The history of a service that is older than rules 7.
+    package init() {}
+}
+
+extension Timestamp {
+    /// When the deploy that began at this time ends, unless another write follows the `last` one.
+    func endOfDeploy(after last: Timestamp, quietSeconds: Int64 = 5) -> Timestamp {
+        min(last.advanced(by: quietSeconds), advanced(by: 60))
+    }
+}
+
+extension ClusterState {
+    /// The latest deploy of a stack, and its last write.
+    func lastDeploy(of stack: String) -> (start: Timestamp, last: Timestamp)? {
+        let newest = services(inStack: stack).compactMap(\.value.history).max {
+            $0.writtenAt < $1.writtenAt
+        }
+        return newest.map { ($0.lastDeploy, $0.writtenAt) }
+    }
+
+    private func services(inStack stack: String) -> [Shared<Service>] {
+        if stack == "" { return [] }
+        return services.map(\.value).filter {
+            $0.value.spec.annotations.stack == stack && !$0.value.isPendingDelete
+        }
+    }
+
+    /// Adds a user's create or update to the history of the service, and to that of its stack.
+    mutating func noteDeploy(of service: inout Service, isNew: Bool, _ stamp: Stamp) {
+        guard rulesVersion >= .pins else { return }
+        let (id, stack) = (service.id, service.spec.annotations.stack)
+        var history = service.history ?? ServiceHistory()
+        let open = lastDeploy(of: stack).flatMap {
+            stamp.time < $0.start.endOfDeploy(after: $0.last) ? $0.start : nil
+        }
+        (history.lastDeploy, history.writtenAt) = (open ?? stamp.time, stamp.time)
+        if isNew { (history.firstDeploy, history.imageSince) = (history.lastDeploy, stamp.time) }
+        let own = Set(isNew ? LocalMounts(service.spec).volumes : [])
+        let wasMissing = Set(history.missing)
+        history.missing = []
+        for other in services(inStack: stack) where other.value.id != id {
+            if other.value.history?.lastDeploy != history.lastDeploy {
+                let volumes = own.isEmpty ? [] : serviceMounts[other.value.id]?.volumes ?? []
+                if wasMissing.contains(other.value.id) || !own.isDisjoint(with: volumes) {
+                    history.missing.append(other.value.id)
+                }
+            } else if other.value.history?.missing.contains(id) == true {
+                var new = other.value
+                new.history?.missing.removeAll { $0 == id }
+                write(new, over: other, stamp)
+            }
+        }
+        service.history = history
+    }
+}
