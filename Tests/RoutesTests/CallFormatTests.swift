@@ -69,5 +69,19 @@ struct CallFormatTests {
         func hash(_ bytes: [UInt8]) -> [UInt8] { SHA256.hash(bytes.span) }
         let expected = parts.reduce([UInt8]()) { hash($0 + hash(Array($1.utf8))) }
         #expect(try await LocalVolume.digest(of: path) == expected)
+        let order = try MoveEnd.Order(
+            callBytes: Array(
+                #"{"bindSources":[],"checksum":"gmac","claims":[],"generation":1,"id":7,"isStopped":true,"replaces":false,"tasks":[]}"#
+                    .utf8
+            )
+        )
+        var cipher = AESGCM(key: Array(hash(Array("7".utf8)).prefix(16)))
+        let tag = parts.reduce([UInt8](repeating: 0, count: 16)) { last, part in
+            let (nonce, bytes, nothing) = (Array(last.prefix(12)), Array(part.utf8), [UInt8]())
+            var next: [UInt8] = []
+            cipher.seal(nothing.span, nonce: nonce.span, additional: bytes.span, onto: &next)
+            return next
+        }
+        #expect(try await LocalVolume.digest(of: path, for: order) == tag && Set(tag).count > 8)
     }
 }

@@ -156,6 +156,20 @@ package struct FileTree: Sendable {
         return all.sorted { $0.lexicographicallyPrecedes($1) }
     }
 
+    /// Does nothing if the first directory is missing or has no label.
+    package static func copySELinuxLabel(of path: String, to other: String) throws(SystemError) {
+        var label = [UInt8](repeating: 0, count: 4_096)
+        let count = unsafe lgetxattr(path, "security.selinux", &label, label.count)
+        if count < 0, [ENODATA, EOPNOTSUPP, ENOENT].contains(errno) { return }
+        if count < 0 { throw .last("getxattr \(path)") }
+        // A mount may fix all labels. SELinux itself refuses by EACCES, so EPERM means that it is off.
+        if unsafe lsetxattr(other, "security.selinux", label, count, 0) != 0,
+            ![EOPNOTSUPP, EPERM].contains(errno)
+        {
+            throw .last("setxattr \(other)")
+        }
+    }
+
     /// Gives a directory the place of an empty or missing one, durably.
     package static func move(_ path: String, to place: String) throws(SystemError) {
         if unsafe rename(path, place) != 0 { throw .last("rename \(path)") }

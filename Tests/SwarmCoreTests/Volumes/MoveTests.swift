@@ -36,7 +36,10 @@ struct MoveTests {
     @Test("no task starts on the outdated source, until an operator says so")
     func outdated() throws {
         var cluster = try LedCluster.withMarks()
-        let (db, backup) = (try cluster.makeDatabase(), try cluster.makeDatabase("backup"))
+        let db = try cluster.makeDatabase()
+        let backup = try cluster.makeDatabase("backup") {
+            $0.editContainer { $0.arguments = ["dump"] }
+        }
         let source = try cluster.nodes(db)[0]
         let (target, state) = (cluster.otherNode(than: source), cluster.state)
         for step in steps {
@@ -66,6 +69,7 @@ struct MoveTests {
         let source = try cluster.nodes(try cluster.makeDatabase())[0]
         try cluster.makeDatabase("backup", label: kind == "anywhere" ? kind : nil) { spec in
             spec.constrain("node.id==\(source)")
+            spec.editContainer { $0.arguments = ["dump"] }
             if kind == "global" { spec.mode = .global }
         }
         try cluster.pass()
@@ -74,6 +78,62 @@ struct MoveTests {
             try state.trying(VolumeChange(.begin, key, node: target))
         }
         #expect(refusal?.message.contains("backup.") == true)
+    }
+
+    @Test(
+        "both ends use the faster checksum only if both know it, and a wait after the move is explained",
+        arguments: ["none", "source", "target"]
+    )
+    func ends(older: String) throws {
+        var cluster = try LedCluster.withMarks()
+        let source = try cluster.nodes(try cluster.makeDatabase())[0]
+        let change = VolumeChange(.begin, key, node: cluster.otherNode(than: source), id: 1)
+        var mover = try Mover(change, replaces: false, in: cluster.state, at: .zero)
+        var (ends, facts, lines) = ([NodeID: MoveEnd](), MoveEnd.Facts(), [String]())
+        facts.volumes["data"] = MoveEnd.Volume(VolumeSighting("data"))
+        facts.volumes["data"]?.sighting.mark = cluster.state.volumes["data", source]?.mark
+        func reply(of node: NodeID, to request: MoveEnd.Request) throws -> MoveEnd.Reply {
+            _ = ends[node, default: MoveEnd()].measures(for: request)
+            var reply = try ends[node, default: MoveEnd()].plan(
+                request,
+                node == source ? facts : MoveEnd.Facts()
+            ).reply
+            if older == (node == source ? "source" : "target") { reply.checksums = nil }
+            reply.digest = [1]
+            return reply
+        }
+        while let output = mover.next() {
+            switch output {
+            case .ask(let node, let request):
+                mover.handle(.replied([try reply(of: node, to: request)]), at: .zero)
+            case .copy(let name, let from, let to):
+                mover.handle(
+                    .replied([
+                        try reply(of: from, to: .send(name)), try reply(of: to, to: .receive(name)),
+                    ]),
+                    at: .zero
+                )
+            case .propose(let change):
+                try cluster.apply(.changeVolumes(change))
+                try cluster.pass(seconds: 5)
+                mover.handle(.proposed(change.step, .applied), at: .zero)
+                mover.handle(.state(cluster.state), at: .zero)
+            case .say(let line):
+                lines.append(line)
+                if line.hasPrefix("the home") {
+                    mover.wake(at: Moment.zero.advanced(milliseconds: 5_000))
+                }
+            case .done, .hangUp: break
+            }
+        }
+        #expect(
+            ends.values.map(\.order?.checksum) == (older == "none" ? [.gmac, .gmac] : [nil, nil])
+        )
+        #expect(
+            lines.last?.contains(
+                "has not marked its copy as outdated yet; if that node is gone, run"
+            ) == true
+        )
     }
 
     @Test(

@@ -2,7 +2,6 @@ package import Agent
 import FoundationEssentials
 package import JSONWire
 import LinuxSystem
-import OpenSSL
 package import SwarmCore
 import Waiting
 
@@ -113,6 +112,8 @@ package struct LocalVolume: Sendable {
             withIntermediateDirectories: false,
             attributes: [.posixPermissions: 0o700]
         )
+        // Files inherit it, and podman labels a volume only at its creation.
+        try FileTree.copySELinuxLabel(of: path, to: staging(of: move))
         return try PipedProgram(
             Self.tar + [
                 "--extract", "--same-owner", "--same-permissions", "--read-full-records",
@@ -120,26 +121,6 @@ package struct LocalVolume: Sendable {
             ],
             takesInput: true
         )
-    }
-
-    /// Reads a directory again, without `tar`; equal trees have equal digests.
-    static func digest(of path: String) async throws -> [UInt8] {
-        let isCancelled = Watched(false)
-        let digest = try await withTaskCancellationHandler {
-            try await onThread { () throws -> [UInt8] in
-                var digest: [UInt8] = []
-                try FileTree(path).describe { part in
-                    let both = digest + SHA256.hash(part)
-                    digest = SHA256.hash(both.span)
-                    return !isCancelled.value
-                }
-                return digest
-            }
-        } onCancel: {
-            isCancelled.publish(true)
-        }
-        try Task.checkCancellation()
-        return digest
     }
 }
 

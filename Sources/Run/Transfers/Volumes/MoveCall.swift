@@ -117,7 +117,7 @@ struct MoveCall {
         try await onThread { try tar.finish() }
         try await call.finishReply()
         // Afterwards, so that it also shows a change during the copy.
-        return try await LocalVolume.digest(of: volume.path)
+        return try await LocalVolume.digest(of: volume.path, for: end.order)
     }
 
     private mutating func receive(_ volume: LocalVolume, _ reply: inout MoveEnd.Reply) async throws
@@ -131,7 +131,8 @@ struct MoveCall {
         try await onThread { try tar.finish() }
         // It only warns of attributes that this file system does not take.
         reply.notes = tar.messages().split(separator: "\n").prefix(1).map { String($0) }
-        async let digest = LocalVolume.digest(of: staging)
+        let order = end.order
+        async let digest = LocalVolume.digest(of: staging, for: order)
         _ = try await onThread {
             try Program.output(of: "sync", ["--file-system", staging], seconds: 3_600)
         }

@@ -18,6 +18,14 @@ package struct MoveEnd: Sendable {
         package var bindSources: [String]
         /// Whether data on the target may be set aside.
         package var replaces: Bool
+        /// Nil unless both ends have said that they know it; they use SHA-256 then.
+        package var checksum: Checksum?
+    }
+
+    /// How both ends sum up a volume.
+    package enum Checksum: String, Hashable, Sendable, Codable {
+        /// AES-GMAC, which is several times faster than SHA-256 on most processors.
+        case gmac
     }
 
     /// What the source has to copy.
@@ -47,6 +55,8 @@ package struct MoveEnd: Sendable {
         package var digest: [UInt8] = []
         /// What the operator should know.
         package var notes: [String] = []
+        /// The checksums that the node knows besides SHA-256; earlier versions say nothing.
+        package var checksums: [String]?
 
         /// An answer that only says that the request is done.
         package init() {}
@@ -132,6 +142,7 @@ package struct MoveEnd: Sendable {
         guard let order else { throw .refused("invalid request") }
         for name in names { try checkUnused(facts.volumes[name], order) }
         var reply = Reply()
+        reply.checksums = [Checksum.gmac.rawValue]
         switch request {
         case .offer:
             reply.offer = try offer(order, facts)

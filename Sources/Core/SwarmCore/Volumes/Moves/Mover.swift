@@ -54,12 +54,15 @@ package struct Mover: Engine, Sendable {
 
     /// A step ends after this time without progress, and a second more for each 4 MiB of the move.
     private static let stall = Duration.seconds(600)
+    private static let hintPause = Duration.seconds(5)
 
     private var state: ClusterState
     private var move: VolumeMove
     private let replaces: Bool
     private var order: MoveEnd.Order?
     private var offer = MoveEnd.Offer()
+    /// Nil once an end has shown that it does not know it.
+    private var checksum: MoveEnd.Checksum? = .gmac
     /// The current step and those after it.
     private var steps: Deque<Step>
     private var limit = Moment.distantFuture
@@ -67,6 +70,8 @@ package struct Mover: Engine, Sendable {
     private var renewal: Moment?
     private var copied: UInt64 = 0
     private var failure = ""
+    /// When to say why the task does not start, and what was said last.
+    private var hint = (due: Moment.distantFuture, text: "")
     /// The slots that ran before, and their tasks that say nothing about the new node.
     private var awaited: (slots: [ServiceSlot], ended: [TaskID])
     private var outputs = Deque<Output>()
@@ -106,7 +111,10 @@ package struct Mover: Engine, Sendable {
             change.step == .choose
             ? [.log(.choose), .start] : [.offer, .prepare, .log(.begin), .stop]
         order = order(in: planned, isStopped: false)
-        if change.step == .choose { warnOfChoice() }
+        if change.step == .choose {
+            warnOfChoice()
+            warnOfSplits(in: planned)
+        }
         begin(at: now)
     }
 
@@ -142,6 +150,7 @@ package struct Mover: Engine, Sendable {
             return steps.first == .start
                 ? failToStart() : fail("the move has made no progress for minutes", at: now)
         }
+        if hint.due <= now { explainWait(at: now) }
         guard let due = renewal, due <= now else { return }
         // Several renewals may fail within one lease, as during an election.
         renewal = now.advanced(by: VolumeMove.lease / 5)
@@ -150,7 +159,7 @@ package struct Mover: Engine, Sendable {
 
     /// Nil once it is done.
     package var nextWake: (moment: Moment, reason: WakeReason)? {
-        steps.isEmpty ? nil : (min(limit, renewal ?? limit), .due)
+        steps.isEmpty ? nil : (min(limit, renewal ?? limit, hint.due), .due)
     }
 
     /// The oldest output that was not taken yet.
@@ -185,6 +194,7 @@ package struct Mover: Engine, Sendable {
             renewal = nil
             outputs.append(.hangUp)
             say("the home of \(name) is \(target)")
+            hint.due = now.advanced(by: Self.hintPause)
         }
         look(at: now)
     }
@@ -231,6 +241,9 @@ package struct Mover: Engine, Sendable {
     }
 
     private mutating func take(_ replies: [MoveEnd.Reply], to step: Step, at now: Moment) {
+        for reply in replies where reply.checksums?.contains(checksum?.rawValue ?? "") != true {
+            checksum = nil
+        }
         let notes = replies.flatMap(\.notes).prefix(20).map { $0.prefix(300) }
         switch step {
         case .offer:
@@ -312,14 +325,44 @@ package struct Mover: Engine, Sendable {
             bindSources: mounts(in: state).filter {
                 $0.kind == .bind && $0.bind?.makesSource != true
             }.map(\.source),
-            replaces: replaces
+            replaces: replaces,
+            checksum: isStopped ? checksum : nil
         )
+    }
+
+    private mutating func explainWait(at now: Moment) {
+        hint.due = now.advanced(by: Self.hintPause)
+        guard let slot = awaited.slots.first,
+            let reason = state.tasks(in: slot).first(where: {
+                $0.isStanding && $0.observed == .pending
+            })?.reason,
+            reason.text != hint.text
+        else { return }
+        hint.text = reason.text
+        say("\(state.name(of: slot)): \(reason.text)")
     }
 
     private mutating func warnOfMounts() {
         for mount in mounts(in: state)
         where mount.kind != .tmpfs && !move.names.contains(mount.source) {
             say("not copied: the mount at \(mount.target)")
+        }
+    }
+
+    private mutating func warnOfSplits(in planned: ClusterState) {
+        let users = planned.currentUses(of: move.slot).flatMap {
+            planned.volumes.services(using: $0.name)
+        }
+        for slot in Set(users).sorted().map({ ServiceSlot(service: $0, slot: 1) }) {
+            guard
+                let left = planned.splitVolumes(of: slot.service).first(where: {
+                    $0.node != move.target
+                })
+            else { continue }
+            let option = planned.nodes[left.node]?.value.status.state == .ready ? "" : "--no-copy "
+            say(
+                "warning: \(slot.service) also mounts \(left.name), which stays on \(left.hostname); run 'waggle volume move \(option)\(planned.name(of: slot)) \(target)'"
+            )
         }
     }
 

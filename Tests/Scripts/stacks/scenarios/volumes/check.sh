@@ -6,7 +6,7 @@ inside() { docker exec db.1 sh -c "cd /data && $1"; }
 # What a copy has to keep, from a node's disk.
 contents() {
     tar -C "$work/$1/engine/data/volumes/${2:-data}/_data" -c --sort=name --numeric-owner --xattrs --format=posix \
-        --pax-option=delete=atime,delete=ctime . | cksum
+        --xattrs-exclude=security.selinux --pax-option=delete=atime,delete=ctime . | cksum
 }
 runs_only_on() { prints db.1 on "$1" ps && not prints db.1 on $((3 - $1)) ps && inside true; }
 
@@ -60,8 +60,16 @@ for victim in command manager; do
 done
 tc qdisc delete dev port2 root
 
+# Prints the SELinux label of a node's volume, after it has set the second argument.
+label() {
+    /usr/bin/python3 -c 'import os, sys
+for label in sys.argv[2:]: os.setxattr(sys.argv[1], "security.selinux", label.encode())
+print(os.getxattr(sys.argv[1], "security.selinux"))' "$work/$1/engine/data/volumes/data/_data" "${@:2}"
+}
+check "the target has an SELinux label" label 2 system_u:object_r:container_file_t:s0
 check "the task moves" prints 'db.1 runs on node2' volume move db.1 node2
 check "it runs there" runs_only_on 2
+check "the copy has that label" prints container_file_t label 2
 check "source and copy are whole" test "$(contents 1) $(contents 2)" = "$first $first"
 check "holes stay, and no staging place does" test "$(du -sm "$work/2/engine/data/volumes/data" | cut -f 1)" -le 21
 check "the source is outdated" prints 'outdated on node1' volume ls
@@ -110,3 +118,20 @@ check "the service starts" docker service scale -d db=1
 eventually "its task waits" prints 'waggle volume accept db.1' docker service ps --no-trunc db
 check "the operator accepts that" volume accept db.1
 eventually "it starts afresh" runs_only_on 1
+
+check "the default's pin stays while the service has one task" refuses 'volume default failover' volume unpin db
+check "the service is scaled" docker service scale -d db=2
+check "its first volume stays pinned" prints '^db.1 .*pinned' volume ls
+check "a command ends the pin" prints 'data is no longer pinned' volume unpin db.1
+check "it is gone" not prints '^db.1 .*pinned' volume ls
+check "an unknown service is refused" refuses 'no task' volume unpin nosuch
+
+cat > "$work/apart.yml" << END
+services:
+  db: {image: "box:1", command: sleep 999, volumes: ["rows:/a"], deploy: {placement: {constraints: [node.hostname==node1]}}}
+  web: {image: "box:1", command: sleep 999, volumes: ["files:/b"], deploy: {placement: {constraints: [node.hostname==node2]}}}
+  backup: {image: "box:1", volumes: ["rows:/a:ro", "files:/b:ro"], deploy: {mode: replicated-job, labels: {waggle.schedule: "@daily"}}}
+volumes: {rows: {}, files: {}}
+END
+check "the plan warns of volumes that begin apart" refuses 'volumes of apart_backup would be on different nodes' \
+    waggle_on 1 plan stack deploy --resolve-image never -c "$work/apart.yml" apart
