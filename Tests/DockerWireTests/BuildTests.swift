@@ -259,6 +259,52 @@ struct BuildTests {
     }
 
     @Test(
+        "the label of a build stands for no other name",
+        arguments: ["other/nosuch:1", "myapp:typo"],
+        ["web", "copy"]
+    )
+    func mistyped(image: String, service: String) throws {
+        var swarm = try deployed()
+        swarm.node.image = nil
+        var spec = try #require(swarm.send("GET", "/services/web").json?["Spec"])
+        #expect("\(spec)".contains(ServiceLabel.build))
+        spec["Name"] = .string(service)
+        spec["TaskTemplate"]?["ContainerSpec"]?["Image"] = .string(image)
+        #expect(try !swarm.deploy(spec, query: "&registryAuthFrom=spec").contains("keeping"))
+        let container = try #require(swarm.state.service(named: service)?.spec.task.container)
+        #expect(container.image == image && container.builds == [])
+    }
+
+    @Test(
+        "only a later build, the label or a rollback replaces a registry's digest",
+        arguments: ["old", "undeployed", "sibling", "later", "label", "rollback"]
+    )
+    func digestStays(way: String) throws {
+        var swarm = try deployed()
+        let pulled = "myapp:latest@sha256:" + String(repeating: "9", count: 64)
+        var body = web
+        body["Labels"] = ["com.docker.stack.namespace": "shop"]
+        body["TaskTemplate"]?["ContainerSpec"]?["Image"] = .string(pulled)
+        try swarm.deploy(body)
+        try swarm.run(seconds: 30)
+        let since = try #require(swarm.state.service(named: "web")?.meta.updatedAt)
+        if ["undeployed", "later"].contains(way) { swarm.node.image = .local(try testBuild("2")) }
+        if way == "later" { swarm.node.image?.created = since.advanced(by: 1) }
+        if way == "label" { body["Labels"]?[ServiceLabel.image] = "local" }
+        if way == "sibling" { body["Name"] = "worker" }
+        body["TaskTemplate"]?["ContainerSpec"]?["Image"] = "myapp:latest"
+        let answer = try swarm.deploy(body, query: way == "rollback" ? "&rollback=previous" : "")
+        let service = swarm.state.service(named: way == "sibling" ? "worker" : "web")
+        let stays = ["old", "undeployed", "sibling"].contains(way)
+        #expect(service?.spec.task.container?.image == (stays ? pulled : "myapp:latest"))
+        #expect((service?.spec.task.container?.build == nil) == stays)
+        #expect(
+            answer.contains("\(ServiceLabel.image)=local") == stays
+                && !answer.contains("rolled back")
+        )
+    }
+
+    @Test(
         "a name stays local after its service is removed, also at a manager that has pulled it earlier",
         arguments: [false, true]
     )

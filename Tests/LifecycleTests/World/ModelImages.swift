@@ -32,4 +32,6 @@ struct SwarmBuilds {
     var removed: Set<ImageBuild> = []
     /// Those that were rolled back, and not deployed since.
     var rolledBack: Set<ImageBuild> = []
+    /// When `api` has got each of its images.
+    var pulledAt: [String: Timestamp] = [:]
 }

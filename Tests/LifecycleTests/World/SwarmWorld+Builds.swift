@@ -1,11 +1,15 @@
 import Base
-import SwarmCore
 
 @testable import Simulation
+@testable import SwarmCore
 
 /// What an operator does with the local build of `app`, and with `proxy` from a registry that fails.
 enum BuildOperation: CaseIterable {
     case build, deploy, force, rollBack, prune, removeAtEngine, removeService, deployProxy
+    /// A client sends the label with the build back, beside an image that no registry has.
+    case mistype
+    /// `api` is built on a manager, or pushed from elsewhere, or deployed while the registry is silent.
+    case buildAPI, pushAPI, deployAPI
 }
 
 extension SwarmWorld {
@@ -27,7 +31,8 @@ extension SwarmWorld {
         switch operation {
         case .build: machine.engine.images.tag(newImage(.built), as: "app")
         case .deploy:
-            if machine.engine.images.tags["app"] == nil, state.builds.known.isEmpty { return }
+            let isKnown = state.builds.known.contains { $0.name == "app:latest" }
+            if machine.engine.images.tags["app"] == nil, !isKnown { return }
             deploy("app", image: "app", .deploy, at: manager, state)
             // As a script does it, before any copy is made.
             if generator.isLucky(percent: 30) { prune(machine) }
@@ -45,6 +50,24 @@ extension SwarmWorld {
                 machine.engine.images.remove(build)
                 machine.engine.images.losses += 1
             }
+        case .mistype: if let app { checkMistake(in: app, state) }
+        case .buildAPI:
+            var image = newImage(.built)
+            image.created = state.calendar.date(at: state.newestTime)
+            for machine in machines { machine.engine.images.tag(image, as: "api") }
+            if generator.isLucky(percent: 50) {
+                deploy("api", image: "api", .deploy, at: manager, state)
+            }
+        case .pushAPI, .deployAPI:
+            let digest =
+                "@sha256:\(1_000 + extras.builds.count)" + String(repeating: "8", count: 60)
+            deploy(
+                "api",
+                image: operation == .pushAPI ? "api" + digest : "api",
+                .deploy,
+                at: manager,
+                state
+            )
         case .deployProxy:
             machine.engine.images.tag(newImage(.registry), as: "proxy:1")
             let isRegistryUp =
@@ -115,6 +138,7 @@ extension SwarmWorld {
             machine.daemon?.keeper.hold(builds[0], at: now)
             if plan.defect != .unheldBuild { machine.engine.images.held.formUnion(builds) }
         }
+        if name == "api" { return deployAPI(container, after: old, own: own, offer, at: manager) }
         check(container, occasion, after: old, own: own, notes: choice.notes.joined())
         (spec.annotations.name, spec.mode, spec.task.runtime, spec.task.placement) = (
             name, .replicated(replicas: 2), .container(container), Placement()
@@ -131,7 +155,57 @@ extension SwarmWorld {
         )
     }
 
+    /// It has no tasks, since only the choice of its image is checked.
+    private func deployAPI(
+        _ new: ContainerSpec,
+        after old: Service?,
+        own: ManagerImage,
+        _ offer: [Command],
+        at manager: SwarmManager
+    ) {
+        if let pulled = old?.spec.task.container?.image, pulled.contains("@"), !own.builds.isEmpty,
+            !new.image.contains("@") || new.image == pulled,
+            let since = extras.builds.pulledAt[pulled]
+        {
+            let isLater = own.created > since
+            figures[isLater ? "builds after a digest" : "builds before a digest", default: 0] += 1
+            if new.build != nil, !isLater {
+                fail("a silent registry brings an old build of api back")
+            }
+            if new.build == nil, isLater, own.origin == .built {
+                fail("a new build of api is ignored")
+            }
+        }
+        var spec = ServiceSpec()
+        (spec.annotations.name, spec.mode, spec.task.runtime) = (
+            "api", .replicated(replicas: 0), .container(new)
+        )
+        let command: Command =
+            old.map { .updateService($0.id, $0.meta.version, spec) }
+            ?? .createService(ids.next(), spec)
+        submit([command] + offer, through: manager)
+    }
+
     // MARK: Checks
+
+    private func checkMistake(in app: Service, _ state: ClusterState) {
+        guard var container = app.spec.task.container else { return }
+        container.image = generator.pick(["app:typo", "other/nosuch:1"]) ?? ""
+        figures["labels sent back", default: 0] += 1
+        for old in [app, nil] {
+            let choice = BuildChoice(
+                .deploy,
+                nil,
+                for: container,
+                after: old,
+                own: ManagerImage(.missing),
+                in: state
+            )
+            if choice.outcome != .pull(container.image) {
+                fail("\(container.image) would run the build of app")
+            }
+        }
+    }
 
     private func check(
         _ new: ContainerSpec,
@@ -161,6 +235,11 @@ extension SwarmWorld {
 
     /// Checks an entry of the log.
     func checkBuilds(_ commands: [Command], from before: ClusterState, to after: ClusterState) {
+        if let image = after.service(named: "api")?.spec.task.container?.image,
+            image != before.service(named: "api")?.spec.task.container?.image
+        {
+            extras.builds.pulledAt[image] = after.calendar.date(at: after.newestTime)
+        }
         guard let app = after.service(named: "app"), let build = app.spec.task.container?.build
         else { return }
         if case .rollBackService? = commands.last,
@@ -199,7 +278,7 @@ extension SwarmWorld {
     /// Checks that managers list exactly the lost builds, and deploys a new one.
     func finishBuilds() {
         advance(milliseconds: 40_000)
-        if absentBuilds.isEmpty != state.buildProblems.isEmpty {
+        if absentBuilds.isEmpty == state.buildProblems.contains(where: { $0.hasPrefix("app") }) {
             fail("\(absentBuilds) are lost, and the problems are \(state.buildProblems)")
         }
         guard let place = leadingPlace else { return }

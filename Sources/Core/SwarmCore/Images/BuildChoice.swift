@@ -62,6 +62,8 @@ package struct BuildChoice: Sendable {
     /// The service, if it has had an image of this name so far.
     private let old: Service?
     private let history: [KnownBuild]
+    /// The builds in the request's label, unless they are those of another name.
+    private let labelled: [ImageBuild]
 
     /// `wanted`: as the request has it.
     package init(
@@ -79,10 +81,22 @@ package struct BuildChoice: Sendable {
         self.name = name
         self.old = old?.spec.task.container.map { ImageName($0.image).key } == name.key ? old : nil
         history = state.builds.history(of: name)
+        let isRenamed = old != nil && self.old == nil
+        labelled = isRenamed || state.isOfOtherName(wanted.builds, than: name) ? [] : wanted.builds
+    }
+
+    /// What `choice` says, unless that is a build from before the registry's image.
+    package var outcome: Outcome {
+        switch choice {
+        case .keep(let builds) where isSuperseded(builds),
+            .take(let builds) where isSuperseded(builds):
+            pull(keeping: puller?.digest)
+        case let other: other
+        }
     }
 
     /// The first case that fits decides.
-    package var outcome: Outcome {
+    private var choice: Outcome {
         let recorded = recorded
         switch (occasion, policy, own.origin) {
         case (.edit, _, _): return unchanged
@@ -109,11 +123,41 @@ package struct BuildChoice: Sendable {
     private var unchanged: Outcome { current.isEmpty ? .pull(wanted.image) : .keep(current) }
 
     /// A request without a digest may only mean that `docker` could not ask the registry.
-    private var pull: Outcome {
-        guard let known = old?.spec.task.container.flatMap({ ImageName($0.image).digest }) else {
-            return .pull(wanted.image)
-        }
+    private var pull: Outcome { pull(keeping: old == nil ? nil : puller?.digest) }
+
+    private func pull(keeping digest: String?) -> Outcome {
+        guard let known = digest else { return .pull(wanted.image) }
         return .pull("\(name.tagged)@\(own.registryDigest ?? known)")
+    }
+
+    /// The service if it has a digest of this name; for a new one, such a service of its stack.
+    private var puller: (service: Service, digest: String)? {
+        let stack = wanted.labels["com.docker.stack.namespace"]
+        let siblings = {
+            users.filter { $0.spec.annotations.stack == stack && !$0.isPendingDelete }
+        }
+        for service in old.map({ [$0] })
+            ?? (name.digest == nil && recorded.isEmpty ? siblings() : [])
+        {
+            if let digest = service.spec.task.container.flatMap({ ImageName($0.image).digest }) {
+                return (service, digest)
+            }
+        }
+        return nil
+    }
+
+    /// Whether a build existed before the service took a registry's digest.
+    private func isSuperseded(_ builds: [ImageBuild]) -> Bool {
+        guard policy == nil, let service = puller?.service else { return false }
+        let known = history.last { $0.builds == builds }
+        let tasks = state.tasks(of: service.id).filter {
+            $0.template.value.spec.container?.image == service.spec.task.container?.image
+        }
+        let since =
+            service.history?.imageSince ?? tasks.map(\.meta.createdAt).min()
+            ?? service.meta.updatedAt
+        let created = builds == own.builds ? own.created : known?.created ?? .zero
+        return known?.isEnded == true || created <= state.calendar.date(at: since)
     }
 
     /// The services with an image of this name.
@@ -128,13 +172,13 @@ package struct BuildChoice: Sendable {
     private var recorded: [ImageBuild] {
         if !current.isEmpty { return current }
         if let last = history.last {
-            return last.isEnded || last.isRolledBack ? wanted.builds : last.builds
+            return last.isEnded || last.isRolledBack ? labelled : last.builds
         }
-        guard state.rulesVersion < .volumes else { return wanted.builds }
+        guard state.rulesVersion < .volumes else { return labelled }
         let latest = users.filter { $0.spec.task.container?.build != nil }.max {
             $0.meta.updatedAt < $1.meta.updatedAt
         }
-        return latest?.spec.task.container?.builds ?? wanted.builds
+        return latest?.spec.task.container?.builds ?? labelled
     }
 
     /// Whether nodes have got the name from a registry; a deploy before the first build is no sign of that.
@@ -152,7 +196,8 @@ package struct BuildChoice: Sendable {
     private var isRolledBack: Bool {
         own.builds != current
             && (history.contains { $0.builds == own.builds && $0.isRolledBack }
-                || old?.previousSpec?.task.container?.builds == own.builds && !isOlder)
+                || old?.previousSpec?.task.container?.builds == own.builds && !current.isEmpty
+                    && !isOlder)
     }
 
     private var isOlder: Bool {
@@ -195,6 +240,11 @@ package struct BuildChoice: Sendable {
             if isRolledBack || isOlder {
                 all.append(
                     "that build \(isRolledBack ? "was rolled back" : "is older than the last one of \(image)"); build again if you did not mean it"
+                )
+            }
+            if policy == nil, history.contains(where: { $0.builds == builds && $0.isEnded }) {
+                all.append(
+                    "\(image) has been deployed from a registry since that build; build again if you did not mean it"
                 )
             }
             if own.origin == .unknown, policy == nil, recorded.isEmpty {
@@ -240,11 +290,25 @@ package struct BuildChoice: Sendable {
             )
         }
         if policy == nil, [.built, .unknown].contains(own.origin) {
-            let doubt = name.digest == nil ? "may be" : "is"
+            let doubt = name.digest == nil && own.origin == .unknown ? "may be" : "is"
             all.append(
                 "this manager's own \(name.tagged) \(doubt) another image than the registry's, which the tasks get; push it, or add the label \(ServiceLabel.image)=local"
             )
         }
         return all
+    }
+}
+
+extension ClusterState {
+    /// Whether the swarm knows some builds, and not by this name.
+    fileprivate func isOfOtherName(_ wanted: [ImageBuild], than name: ImageName) -> Bool {
+        guard let build = wanted.first else { return false }
+        let containers = allServices.flatMap { [$0.spec, $0.previousSpec] }.compactMap {
+            $0?.task.container
+        }
+        let names =
+            builds.known.filter { $0.builds.contains(build) }.map(\.name)
+            + containers.filter { $0.build == build }.map { ImageName($0.image).key }
+        return !names.isEmpty && !names.contains(name.key)
     }
 }

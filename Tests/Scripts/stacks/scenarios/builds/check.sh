@@ -120,6 +120,10 @@ eventually "of the builds that no spec uses, three stay" has_copies 1 4
 eventually "also in containerd's store" has_copies 2 4
 check "the builder keeps its own image" on 2 image inspect myapp
 
+check "a mistyped name is no local build" not prints 'local build' \
+    told docker service update -d --no-resolve-image --image 192.0.2.254:5000/nosuch:1 shop_web
+eventually "its task is rejected" prints 'Rejected' docker service ps shop_web
+
 # Images that were pushed, retagged and loaded.
 for n in 1 2 3; do
     pushed=192.0.2.254:5000/app$n:1
@@ -152,6 +156,14 @@ check "the registry is cut off from node2" at 2 ip route add unreachable 192.0.2
 check "an unchanged deploy keeps the digest" prints 'keeps its digest' ship 2 "$pushed"
 at 2 ip route delete unreachable 192.0.2.254
 check "and the tasks" test "$before" = "$(tasks)"
+build 1 "$pushed" stale
+on 1 stack deploy --detach=true -c <(IMAGE=$pushed docker stack config -c stack.yml | sed s/8080/8083/) late > /dev/null
+check "the registry is cut off from node1" at 1 ip route add unreachable 192.0.2.254
+check "a build from before the digest does not replace it" prints 'keeps its digest' \
+    told on 1 service update -d --image "$pushed" late_web
+at 1 ip route delete unreachable 192.0.2.254
+docker stack rm late > /dev/null
+build 1 "$pushed" unpushed
 LABEL=waggle.image=local check "the label chooses the local one" ship 1 "$pushed"
 eventually "which then runs" answer unpushed
 
