@@ -18,6 +18,7 @@ services:
       - /var/run/docker.sock:/var/run/docker.sock:ro
       - certificates:/certificates
     deploy:
+      labels: {waggle.volumes: anywhere}
       placement: {constraints: [node.role == manager]}
 
   app:
