@@ -105,6 +105,22 @@ final class OtherCopyTests {
         #expect(try runners(db) == [back])
     }
 
+    @Test("a node that has left before it wrote its first mark needs no command")
+    func unmarkedReturn() throws {
+        let home = try join("home", as: "origin", with: VolumeSighting("data"))
+        try cluster.report(disks[home], from: home)
+        cluster.agents.away = [home]
+        let db = try cluster.makeDatabase(label: "pinned")
+        try cluster.pass(seconds: 2)
+        #expect(
+            cluster.state.volumes["data", home]?.stage == .exists
+                && cluster.state.volumes.allUses.count == 1
+        )
+        try remove(home)
+        let back = try join("back", as: "origin", with: disks[home])
+        #expect(try runners(db) == [back])
+    }
+
     @Test("a node that joins again before it counts as down needs no command")
     func quickReturn() throws {
         let (db, home) = try startDatabase()

@@ -89,17 +89,35 @@ final class PinTests {
         #expect(try cluster.nodes(db).first == home)
     }
 
-    @Test("a reader of pinned replicas takes any copy, and their successor waits for a choice")
-    func severalCopies() throws {
-        let db = try cluster.makeDatabase(replicas: 2, label: "pinned")
-        try cluster.pass()
+    @Test(
+        "one task continues the first of pinned replicas, and asks after a global service",
+        arguments: [false, true]
+    )
+    func severalCopies(isGlobal: Bool) throws {
+        let db = try cluster.makeDatabase(replicas: 3, label: "pinned") {
+            if isGlobal { $0.mode = .global }
+        }
+        let first = try cluster.nodes(db)[0]
         let reader = try cluster.makeDatabase("reader") {
             $0.editContainer { $0.mounts[0].isReadOnly = true }
         }
         #expect(try cluster.nodes(reader).count == 1)
-        for id in [db, reader] { try cluster.apply(.removeService(id)) }
+        try cluster.apply(.removeService(db))
         let single = try cluster.makeDatabase("postgres")
-        #expect(try cluster.nodes(single) == [] && cluster.problems(single).contains("has data on"))
+        #expect(try cluster.nodes(single) == (isGlobal ? [] : [first]))
+        #expect(cluster.problems(single).contains("has data on") == isGlobal)
+    }
+
+    @Test("a first slot that has not started yet does not take the copy of the second")
+    func secondSlot() throws {
+        let old = try cluster.makeDatabase(label: "pinned")
+        let home = try cluster.nodes(old)[0]
+        try cluster.apply(.removeService(old))
+        try cluster.update(home) { $0.availability = .drain }
+        let db = try cluster.makeDatabase("postgres", replicas: 2)
+        #expect(try cluster.runners(db).map(\.slot) == [2])
+        try cluster.update(db) { $0.mode = .replicated(replicas: 1) }
+        #expect(try cluster.nodes(db) == [])
     }
 
     @Test(

@@ -36,7 +36,10 @@ extension ClusterState {
         )
         let ranked = records.compactMap { record -> (node: NodeID, evidence: Evidence)? in
             let uses = volumes.uses(of: record.name, on: record.node, limit: 1)
-            let writers = uses.filter(\.isWriter)
+            // The service's other slots have copies of their own.
+            let writers = uses.filter {
+                $0.isWriter && (rulesVersion < .pins || $0.slot.service != user.name)
+            }
             if uses.isEmpty || record.mark.data == 0 {
                 // Only its node's report speaks for it, and that never overrides constraints.
                 guard node(record.node).map(judge.fits) == true else { return nil }
@@ -61,7 +64,16 @@ extension ClusterState {
             }
         }
         let best = ranked.map(\.evidence).min()
-        return ranked.filter { $0.evidence == best }.map(\.node)
+        let all = ranked.filter { $0.evidence == best }.map(\.node)
+        // The only task of a service continues the first slot of the one before; a pinned one asks.
+        guard rulesVersion >= .pins, all.count > 1, mount.isWritten, !mount.isPinned, !user.isJob
+        else { return all }
+        let first = all.filter { node in
+            volumes.uses(of: mount.name, on: node, limit: 1).contains {
+                $0.isWriter && $0.slot.slot == 1
+            }
+        }
+        return first.isEmpty ? all : first
     }
 
     /// Whether a use is of another existing service, whose constraints share no node with the user's.

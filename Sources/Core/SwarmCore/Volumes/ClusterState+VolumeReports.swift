@@ -23,11 +23,13 @@ extension ClusterState {
             if let known, known.stage != .planned { lose(known, stamp) }
             return
         }
-        if let mark = found.mark, let former = formerRecord(of: found, on: node),
+        if let former = formerRecord(of: found, on: node),
             // Restores can leave a machine with a record under each of two ids.
-            mark != known?.mark
-                || mark == former.mark && nodes[former.node] == nil
-                    && (volumes.common.isRestored || rulesVersion < .pins)
+            found.mark == nil
+                ? known?.mark.data ?? 0 == 0
+                : found.mark != known?.mark
+                    || found.mark == former.mark && nodes[former.node] == nil
+                        && (volumes.common.isRestored || rulesVersion < .pins)
         {
             // The former node may not count as down yet. After a restore, another machine may have its id.
             let isReplaced =
@@ -86,7 +88,11 @@ extension ClusterState {
             guard other.hostname == hostname(of: node) else {
                 return rulesVersion < .pins && other.mark == found.mark && nodes[other.node] == nil
             }
-            return other.mark.data == found.mark?.data && !wasBeside(other, node)
+            // It may have left before it wrote its first mark.
+            let isUnmarked =
+                rulesVersion >= .pins && found.mark == nil && found.isLocal && other.isOwned
+                && other.stage != .marked && other.mark.generation == 0
+            return (isUnmarked || other.mark.data == found.mark?.data) && !wasBeside(other, node)
         }
     }
 

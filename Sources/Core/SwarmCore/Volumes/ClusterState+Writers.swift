@@ -118,6 +118,13 @@ extension ClusterState {
         }
     }
 
+    func hasNoWriter(_ record: VolumeRecord) -> Bool {
+        activeGlobalWriters(of: record).isEmpty
+            && volumes.uses(of: record.name, on: record.node, limit: 1).allSatisfy {
+                !$0.isWriter || active($0) == nil
+            }
+    }
+
     /// Whether a service neither has a task nor is about to get one.
     private func isIdle(_ user: VolumeUser) -> Bool {
         (user.isJob || user.service.value.spec.mode == .replicated(replicas: 0))

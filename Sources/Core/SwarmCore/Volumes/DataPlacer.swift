@@ -172,7 +172,7 @@ struct DataPlacer {
                 && peers.contains { $0.isSingle && $0.sources.contains(where: \.isPinned) }
             // It follows a removed service that had pinned several copies.
             let isHeir =
-                isPinned && need.mount.isWritten && records.allSatisfy(turn.state.hasNoUser)
+                isPinned && need.mount.isWritten && records.allSatisfy(turn.state.hasNoWriter)
             guard request.user.isSingle && (need.mount.isPinned || isHeir) || isAwaited else {
                 return nil
             }

@@ -33,16 +33,12 @@ extension ClusterState {
         return volumes.records(of: name).filter { record in
             record.mark.kind == .current && record.stage != .planned && !record.isEmpty
                 && !record.isMissing && !record.isAccepted
-                && volumes.move(of: name, on: record.node) == nil && hasNoUser(record)
+                && volumes.move(of: name, on: record.node) == nil && hasNoWriter(record)
+                && volumes.uses(of: name, on: record.node, limit: 1).allSatisfy {
+                    active($0) == nil
+                }
+                && liveTasks(mounting: [name], on: record.node).isEmpty
         }
-    }
-
-    func hasNoUser(_ record: VolumeRecord) -> Bool {
-        volumes.uses(of: record.name, on: record.node, limit: 1).allSatisfy { active($0) == nil }
-            && activeGlobalWriters(of: record).isEmpty
-            && liveTasks(mounting: [record.name], on: record.node).allSatisfy {
-                $0.service.flatMap(service)?.isPendingDelete != false
-            }
     }
 
     /// The hostname of a node with data that a service may be meant to run on, and does not.
