@@ -127,11 +127,11 @@ struct NetworkDBTests {
             )
             return TableCodec.wire.broadcast(.table(event)).bytes
         }
-        cluster.queueBroadcast(1, .received(event("two", 9), from: nil, isStream: false))
-        cluster.queueBroadcast(1, .received(event("one", 8), from: nil, isStream: false))
+        cluster.feed(1, .received(event("two", 9), from: nil, isStream: false))
+        cluster.feed(1, .received(event("one", 8), from: nil, isStream: false))
         #expect(cluster.value(1, front, "ep1") == "two")
         #expect(cluster.nodes[1].counts.stale == 1)
-        cluster.queueBroadcast(1, .received(event("other", 9), from: nil, isStream: false))
+        cluster.feed(1, .received(event("other", 9), from: nil, isStream: false))
         #expect(cluster.value(1, front, "ep1") == "two")
     }
 
@@ -144,12 +144,12 @@ struct NetworkDBTests {
         cluster.run(milliseconds: 3000)
         let alive = cluster.nodes[0].alive
         for node in 1..<3 {
-            cluster.queueBroadcast(node, .membership(.died(alive.node), alive: alive))
+            cluster.feed(node, .membership(.died(alive.node), alive: alive))
         }
         #expect(cluster.value(1, front, "ep1") == nil)
         #expect(cluster.nodes[1].entry(VirtualTables.key("ep1"), front)?.isHidden == true)
         for node in 1..<3 {
-            cluster.queueBroadcast(node, .membership(.joined(alive.node), alive: alive))
+            cluster.feed(node, .membership(.joined(alive.node), alive: alive))
         }
         #expect(cluster.value(1, front, "ep1") == "one")
     }
@@ -164,7 +164,7 @@ struct NetworkDBTests {
         cluster.run(milliseconds: 50)
         cluster.nodes[0].isUp = false
         let alive = cluster.nodes[0].alive
-        cluster.queueBroadcast(1, .membership(.died(alive.node), alive: alive))
+        cluster.feed(1, .membership(.died(alive.node), alive: alive))
         cluster.skip(seconds: 1790)
         #expect(cluster.nodes[1].entry(VirtualTables.key("ep1"), front) != nil)
         cluster.skip(seconds: 30)
@@ -178,7 +178,7 @@ struct NetworkDBTests {
         cluster.run(milliseconds: 500)
         cluster.set(0, front, "ep1", "one")
         cluster.run(milliseconds: 3000)
-        cluster.queueBroadcast(0, .leave)
+        cluster.feed(0, .leave)
         cluster.run(milliseconds: 1000)
         #expect(cluster.nodes[0].hasLeft)
         #expect(cluster.value(1, front, "ep1") == nil)
@@ -206,10 +206,10 @@ struct NetworkDBTests {
         )
         for content in [TableBroadcast.Content.network(network), .table(entry)] {
             let bytes = codec.message(.broadcasts([codec.broadcast(content)]))
-            cluster.queueBroadcast(1, .received(bytes, from: nil, isStream: false))
+            cluster.feed(1, .received(bytes, from: nil, isStream: false))
         }
         #expect(cluster.value(1, front, "ep1") == "one")
-        cluster.queueBroadcast(1, .membership(.joined(next.node), alive: next))
+        cluster.feed(1, .membership(.joined(next.node), alive: next))
         #expect(cluster.value(1, front, "ep1") == "two")
     }
 
@@ -219,7 +219,7 @@ struct NetworkDBTests {
         cluster.run(milliseconds: 500)
         for _ in 0..<2 {
             cluster.nodes[0].hasLeft = false
-            cluster.queueBroadcast(0, .leave)
+            cluster.feed(0, .leave)
             cluster.run(milliseconds: 1000)
             #expect(cluster.nodes[0].hasLeft)
         }
@@ -237,7 +237,7 @@ struct NetworkDBTests {
         cluster.set(0, back, "ep2", "two")
         cluster.set(1, front, "ep3", "three")
         cluster.run(milliseconds: 100)
-        cluster.queueBroadcast(0, .detach(front))
+        cluster.feed(0, .detach(front))
         cluster.run(milliseconds: 100)
         #expect(cluster.value(0, front, "ep3") == nil)
         #expect(cluster.value(1, front, "ep1") == nil)
@@ -257,13 +257,13 @@ struct NetworkDBTests {
         cluster.run(milliseconds: 50)
         let owner = cluster.nodes[0].alive.node
         let event = ep1(owner, at: LamportTime(3), "one")
-        cluster.queueBroadcast(
+        cluster.feed(
             1,
             .received(TableCodec.wire.broadcast(.table(event)).bytes, from: nil, isStream: false)
         )
         #expect(cluster.value(1, front, "ep1") == nil)
         let join = NetworkEvent(.join, owner, front, at: LamportTime(2))
-        cluster.queueBroadcast(
+        cluster.feed(
             1,
             .received(TableCodec.wire.broadcast(.network(join)).bytes, from: nil, isStream: false)
         )
@@ -354,14 +354,14 @@ struct NetworkDBTests {
             cluster.pushPullStates(0, other, isJoin: true)
         }
         // Other nodes still consider the last run alive.
-        cluster.queueBroadcast(0, .membership(.joined(old.node), alive: old))
+        cluster.feed(0, .membership(.joined(old.node), alive: old))
         cluster.pushPullStates(0, 1)
         cluster.attach(0, front)
         // Only one of the two endpoints still exists.
         cluster.set(0, front, "ep1", "one")
         cluster.run(milliseconds: 100)
         for other in 1..<3 {
-            cluster.queueBroadcast(other, .membership(.died(old.node), alive: old))
+            cluster.feed(other, .membership(.died(old.node), alive: old))
         }
         #expect(cluster.value(1, front, "ep1") == "one")
         #expect(cluster.value(2, front, "ep1") == "one")
@@ -392,7 +392,7 @@ struct NetworkDBTests {
             isCapable: false,
             at: VirtualTables.address(0)
         )
-        cluster.queueBroadcast(1, .membership(.joined(stranger.node), alive: stranger))
+        cluster.feed(1, .membership(.joined(stranger.node), alive: stranger))
         #expect(cluster.value(1, front, "ep1") == nil)
         #expect(cluster.nodes[1].engine.participants(of: front).isEmpty)
     }
@@ -409,7 +409,7 @@ struct NetworkDBTests {
                 [UInt8](repeating: 120, count: 120)
             )
         }
-        cluster.queueBroadcast(0, .change(changes))
+        cluster.feed(0, .change(changes))
         cluster.run(milliseconds: 20)
         for node in 1..<5 { #expect(cluster.nodes[node].seen[front]?.count == 1000) }
         // Nodes that got them from the writer do not send them to each other.
@@ -449,7 +449,7 @@ struct NetworkDBTests {
         cluster.attach(1, front)
         cluster.run(milliseconds: 100)
         let event = ep1(cluster.nodes[0].alive.node, at: LamportTime(.max), "")
-        cluster.queueBroadcast(
+        cluster.feed(
             1,
             .received(TableCodec.wire.broadcast(.table(event)).bytes, from: nil, isStream: false)
         )
@@ -469,10 +469,10 @@ struct NetworkDBTests {
         let whole = TableCodec.wire.broadcast(.table(event))
         let broken = TableBroadcast(whole.content, bytes: Array(whole.bytes.dropLast(3)))
         let bytes = TableCodec.wire.message(.broadcasts([broken, whole]))
-        cluster.queueBroadcast(1, .received(bytes, from: nil, isStream: false))
+        cluster.feed(1, .received(bytes, from: nil, isStream: false))
         #expect(cluster.value(1, front, "ep1") == "one")
         #expect(cluster.nodes[1].counts.unreadable == 1)
-        cluster.queueBroadcast(1, .received([0xf7, 9], from: nil, isStream: false))
+        cluster.feed(1, .received([0xf7, 9], from: nil, isStream: false))
         #expect(cluster.nodes[1].counts.unreadable == 2)
     }
 

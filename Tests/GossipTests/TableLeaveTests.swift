@@ -23,7 +23,7 @@ struct TableLeaveTests {
     /// The other nodes declare the first one dead.
     private func giveUp(_ alive: Alive, in cluster: inout VirtualTables) {
         for other in 1..<3 {
-            cluster.queueBroadcast(other, .membership(.died(alive.node), alive: alive))
+            cluster.feed(other, .membership(.died(alive.node), alive: alive))
         }
     }
 
@@ -35,10 +35,10 @@ struct TableLeaveTests {
     func dropsOnLeave() {
         var cluster = formed()
         #expect(cluster.value(0, front, "ep2") == "two")
-        cluster.queueBroadcast(0, .leave)
+        cluster.feed(0, .leave)
         cluster.run(milliseconds: 1000)
         #expect(cluster.nodes[0].hasLeft)
-        cluster.queueBroadcast(0, .membershipLeft)
+        cluster.feed(0, .membershipLeft)
         #expect(cluster.value(0, front, "ep2") == nil)
         #expect(cluster.nodes[0].entry(VirtualTables.key("ep2"), front) == nil)
         #expect(cluster.nodes[0].entry(VirtualTables.key("ep1"), front)?.isVisible == true)
@@ -53,11 +53,11 @@ struct TableLeaveTests {
     @Test("after a leave and a new join all nodes have each other's entries again")
     func joinsAgain() {
         var cluster = formed()
-        cluster.queueBroadcast(0, .leave)
+        cluster.feed(0, .leave)
         cluster.run(milliseconds: 1000)
-        cluster.queueBroadcast(0, .membershipLeft)
+        cluster.feed(0, .membershipLeft)
         for other in 1..<3 {
-            cluster.queueBroadcast(
+            cluster.feed(
                 other,
                 .membership(.left(cluster.nodes[0].alive.node), alive: cluster.nodes[0].alive)
             )
@@ -69,7 +69,7 @@ struct TableLeaveTests {
             cluster.introduce(0, to: other)
             cluster.pushPullStates(0, other, isJoin: true)
         }
-        cluster.queueBroadcast(
+        cluster.feed(
             0,
             .membership(.joinSucceeded(.address(VirtualTables.address(1))), alive: nil)
         )
@@ -99,7 +99,7 @@ struct TableLeaveTests {
             cluster.pushPullStates(2, other, isJoin: true)
         }
         let before = (0..<2).map { cluster.nodes[$0].streamed }
-        cluster.queueBroadcast(
+        cluster.feed(
             2,
             .membership(.joinSucceeded(.address(VirtualTables.address(0))), alive: nil)
         )
@@ -118,7 +118,7 @@ struct TableLeaveTests {
     func refusesAttachments() {
         var cluster = VirtualTables(3) { $0.attachmentsMax = 2 }
         cluster.passes = { from, to, _ in from != 0 || to == 1 }
-        cluster.queueBroadcast(
+        cluster.feed(
             0,
             .membership(.joinSucceeded(.address(VirtualTables.address(1))), alive: nil)
         )
@@ -131,7 +131,7 @@ struct TableLeaveTests {
                 at: LamportTime(UInt64(10 + number))
             )
             let bytes = TableCodec.wire.broadcast(.network(event)).bytes
-            cluster.queueBroadcast(
+            cluster.feed(
                 1,
                 .received(bytes, from: VirtualTables.address(0), isStream: false)
             )
@@ -149,12 +149,12 @@ struct TableLeaveTests {
     func restarts() {
         var cluster = formed()
         let old = cluster.nodes[0].alive
-        cluster.queueBroadcast(0, .restart)
+        cluster.feed(0, .restart)
         cluster.run(milliseconds: 300)
         #expect(!cluster.nodes[0].isUp)
         for other in 1..<3 {
             #expect(cluster.nodes[other].restarts == [old.node])
-            cluster.queueBroadcast(other, .membership(.died(old.node), alive: old))
+            cluster.feed(other, .membership(.died(old.node), alive: old))
         }
         cluster.run(milliseconds: 20_000)
         let changes = cluster.nodes[1].changes.count
@@ -179,9 +179,9 @@ struct TableLeaveTests {
     func keepsAddresses() {
         var cluster = formed()
         let key = EntryKey(.peers, Array("task".utf8))
-        cluster.queueBroadcast(0, .change([NetworkDB.OwnChange(front, key, [1])]))
+        cluster.feed(0, .change([NetworkDB.OwnChange(front, key, [1])]))
         cluster.run(milliseconds: 500)
-        cluster.queueBroadcast(0, .restart)
+        cluster.feed(0, .restart)
         cluster.run(milliseconds: 300)
         cluster.add(0, boot: 2)
         for other in 1..<3 {
@@ -211,12 +211,12 @@ struct TableLeaveTests {
         cluster.run(milliseconds: 200)
         // These runs had ended before slow nodes reported them.
         for run in runs.dropLast().reversed() {
-            cluster.queueBroadcast(1, .membership(.joined(run.node), alive: run))
-            cluster.queueBroadcast(1, .membership(.updated(run.node), alive: run))
+            cluster.feed(1, .membership(.joined(run.node), alive: run))
+            cluster.feed(1, .membership(.updated(run.node), alive: run))
         }
         cluster.run(milliseconds: 40_000)
         for run in runs.dropLast() {
-            cluster.queueBroadcast(1, .membership(.died(run.node), alive: run))
+            cluster.feed(1, .membership(.died(run.node), alive: run))
         }
         cluster.run(milliseconds: 2000)
         #expect(cluster.value(1, front, "ep1") == "again")
@@ -226,7 +226,7 @@ struct TableLeaveTests {
         #expect(cluster.value(1, front, "ep3") == "three")
         // The next run still follows the latest of them.
         let next = VirtualTables.alive(0, boot: 5)
-        cluster.queueBroadcast(1, .membership(.joined(next.node), alive: next))
+        cluster.feed(1, .membership(.joined(next.node), alive: next))
         let superseded = cluster.nodes[1].counts.superseded
         #expect(superseded == 4)
         #expect(Set(cluster.nodes[1].superseded).count == 4)
@@ -260,7 +260,7 @@ struct TableLeaveTests {
         for broadcast in [
             TableCodec.wire.broadcast(.network(join)), TableCodec.wire.broadcast(.table(event)),
         ] {
-            cluster.queueBroadcast(node, .received(broadcast.bytes, from: nil, isStream: false))
+            cluster.feed(node, .received(broadcast.bytes, from: nil, isStream: false))
         }
     }
 
@@ -268,7 +268,7 @@ struct TableLeaveTests {
     func runsBeforeTimes() {
         var cluster = apart()
         let runs = (2...3).map { VirtualTables.alive(0, boot: UInt64($0)) }
-        for run in runs { cluster.queueBroadcast(2, .membership(.joined(run.node), alive: run)) }
+        for run in runs { cluster.feed(2, .membership(.joined(run.node), alive: run)) }
         publish("third", by: runs[1], at: 5, to: 2, in: &cluster)
         #expect(cluster.value(2, front, "ep1") == "third")
         publish("second", by: runs[0], at: 500, to: 2, in: &cluster)
@@ -279,36 +279,36 @@ struct TableLeaveTests {
     func unknownRunWaits() {
         var cluster = apart()
         let runs = (2...3).map { VirtualTables.alive(0, boot: UInt64($0)) }
-        cluster.queueBroadcast(
+        cluster.feed(
             2,
             .membership(.left(cluster.nodes[0].alive.node), alive: cluster.nodes[0].alive)
         )
         publish("unseen", by: runs[0], at: 500, to: 2, in: &cluster)
         #expect(cluster.value(2, front, "ep1") == nil)
-        cluster.queueBroadcast(2, .membership(.joined(runs[1].node), alive: runs[1]))
+        cluster.feed(2, .membership(.joined(runs[1].node), alive: runs[1]))
         publish("seen", by: runs[1], at: 500, to: 2, in: &cluster)
         #expect(cluster.value(2, front, "ep1") == "seen")
         // If the unknown run turns out to be older, nothing changes.
-        cluster.queueBroadcast(2, .membership(.joined(runs[0].node), alive: runs[0]))
+        cluster.feed(2, .membership(.joined(runs[0].node), alive: runs[0]))
         #expect(cluster.value(2, front, "ep1") == "seen")
     }
 
     @Test("late messages of a run are told from a reset boot counter by the incarnation")
     func countsAnew() {
         var cluster = apart()
-        cluster.queueBroadcast(
+        cluster.feed(
             2,
             .membership(.left(cluster.nodes[0].alive.node), alive: cluster.nodes[0].alive)
         )
         let last = VirtualTables.alive(0, boot: 9, incarnation: 50)
-        cluster.queueBroadcast(2, .membership(.joined(last.node), alive: last))
-        cluster.queueBroadcast(2, .membership(.died(last.node), alive: last))
+        cluster.feed(2, .membership(.joined(last.node), alive: last))
+        cluster.feed(2, .membership(.died(last.node), alive: last))
         let late = VirtualTables.alive(0, boot: 8, incarnation: 49)
-        cluster.queueBroadcast(2, .membership(.joined(late.node), alive: late))
+        cluster.feed(2, .membership(.joined(late.node), alive: late))
         publish("late", by: late, at: 500, to: 2, in: &cluster)
         #expect(cluster.value(2, front, "ep1") == nil)
         let anew = VirtualTables.alive(0, boot: 2, incarnation: 60)
-        cluster.queueBroadcast(2, .membership(.joined(anew.node), alive: anew))
+        cluster.feed(2, .membership(.joined(anew.node), alive: anew))
         publish("anew", by: anew, at: 600, to: 2, in: &cluster)
         #expect(cluster.value(2, front, "ep1") == "anew")
     }
@@ -338,7 +338,7 @@ struct TableLeaveTests {
     func comesMeanwhile() {
         var cluster = formed()
         let old = cluster.nodes[0].alive
-        cluster.queueBroadcast(0, .restart)
+        cluster.feed(0, .restart)
         cluster.run(milliseconds: 300)
         giveUp(old, in: &cluster)
         cluster.add(3)
@@ -360,7 +360,7 @@ struct TableLeaveTests {
     func doesNotComeBack() {
         var cluster = formed()
         let old = cluster.nodes[0].alive
-        cluster.queueBroadcast(0, .restart)
+        cluster.feed(0, .restart)
         cluster.run(milliseconds: 300)
         giveUp(old, in: &cluster)
         cluster.run(milliseconds: 29_000)
@@ -377,9 +377,9 @@ struct TableLeaveTests {
         let old = cluster.nodes[0].alive
         let event = NodeEvent(.join, old.node, at: LamportTime(500), backSeconds: .max)
         let bytes = TableCodec.wire.broadcast(.node(event)).bytes
-        cluster.queueBroadcast(1, .received(bytes, from: nil, isStream: false))
+        cluster.feed(1, .received(bytes, from: nil, isStream: false))
         cluster.nodes[0].isUp = false
-        cluster.queueBroadcast(1, .membership(.died(old.node), alive: old))
+        cluster.feed(1, .membership(.died(old.node), alive: old))
         cluster.run(milliseconds: 29_500)
         #expect(cluster.value(1, front, "ep1") == "one")
         cluster.run(milliseconds: 1000)
@@ -393,7 +393,7 @@ struct TableLeaveTests {
         var cluster = formed()
         let old = cluster.nodes[0].alive
         cluster.nodes[0].isUp = false
-        cluster.queueBroadcast(1, .membership(.died(old.node), alive: old))
+        cluster.feed(1, .membership(.died(old.node), alive: old))
         func alive(_ time: UInt64) -> NetworkDB.Input {
             let event = NodeEvent(.join, old.node, at: LamportTime(time), backSeconds: 30)
             return .received(
@@ -402,12 +402,12 @@ struct TableLeaveTests {
                 isStream: false
             )
         }
-        cluster.queueBroadcast(1, alive(500))
+        cluster.feed(1, alive(500))
         #expect(cluster.value(1, front, "ep1") == "one")
         cluster.run(milliseconds: 30_500)
         #expect(cluster.value(1, front, "ep1") == nil)
         cluster.skip(seconds: 31)
-        cluster.queueBroadcast(1, alive(501))
+        cluster.feed(1, alive(501))
         #expect(cluster.value(1, front, "ep1") == nil)
         #expect(cluster.nodes[1].counts.restarts == 1)
     }
@@ -416,7 +416,7 @@ struct TableLeaveTests {
     func crashes() {
         var cluster = formed()
         cluster.nodes[0].isUp = false
-        cluster.queueBroadcast(
+        cluster.feed(
             1,
             .membership(.died(cluster.nodes[0].alive.node), alive: cluster.nodes[0].alive)
         )

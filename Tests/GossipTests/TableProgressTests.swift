@@ -14,7 +14,7 @@ struct TableProgressTests {
         world.attach(1, network)
         // A packet names the member before the exchange of states ends.
         world.introduce(0, to: 1)
-        world.queueBroadcast(1, .syncWhereAlone)
+        world.feed(1, .syncWhereAlone)
         #expect(world.nodes[1].progress[network] == .alone)
         world.introduce(1, to: 0)
         world.pushPullStates(1, 0)

@@ -117,25 +117,25 @@ struct VirtualTables {
     }
 
     mutating func introduce(_ other: Int, to node: Int) {
-        queueBroadcast(
+        feed(
             node,
             .membership(.joined(nodes[other].alive.node), alive: nodes[other].alive)
         )
     }
 
-    mutating func queueBroadcast(_ node: Int, _ input: NetworkDB.Input) {
+    mutating func feed(_ node: Int, _ input: NetworkDB.Input) {
         guard nodes[node].isUp else { return }
         nodes[node].engine.handle(input, at: now)
         execute(node)
     }
 
     mutating func attach(_ node: Int, _ network: NetworkID) {
-        queueBroadcast(node, .attach(network))
+        feed(node, .attach(network))
     }
 
     mutating func set(_ node: Int, _ network: NetworkID, _ key: String, _ value: String?) {
         let entry = Self.key(key)
-        queueBroadcast(
+        feed(
             node,
             .change([NetworkDB.OwnChange(network, entry, value.map { Array($0.utf8) })])
         )
@@ -239,7 +239,7 @@ struct VirtualTables {
             guard other != index, nodes[other].isUp, !nodes[other].ack.isEmpty,
                 passes(other, index, false), passes(index, other, false)
             else { continue }
-            queueBroadcast(index, .acked(nodes[other].ack, from: nodes[other].alive.node))
+            feed(index, .acked(nodes[other].ack, from: nodes[other].alive.node))
         }
     }
 
@@ -255,7 +255,7 @@ struct VirtualTables {
     mutating func pushPullStates(_ one: Int, _ other: Int, isJoin: Bool = false) {
         let first = nodes[one].engine.state(isJoin: isJoin)
         let second = nodes[other].engine.state(isJoin: isJoin)
-        queueBroadcast(other, .merged(first))
-        queueBroadcast(one, .merged(second))
+        feed(other, .merged(first))
+        feed(one, .merged(second))
     }
 }

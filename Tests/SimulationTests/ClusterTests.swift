@@ -116,7 +116,7 @@ struct ClusterTests {
     }
 
     @Test("a leader that uses a drained node is detected")
-    func degraded() throws {
+    func drained() throws {
         let node = try #require(NodeID("node-3"))
         var plan = plan(events: .script([.init(milliseconds: 20_000, .drain("node-3"))]))
         plan.strategy = .random

@@ -4,7 +4,7 @@ import Testing
 @Suite("Simulation: event queue")
 struct EventQueueTests {
     /// Removes and returns all events up to a time.
-    private func degraded(_ queue: inout EventQueue, until limit: UInt64) -> [Event] {
+    private func drained(_ queue: inout EventQueue, until limit: UInt64) -> [Event] {
         var events: [Event] = []
         while let event = queue.next(until: limit) { events.append(event) }
         return events
@@ -22,7 +22,7 @@ struct EventQueueTests {
             times.append(time)
             queue.schedule(1, at: time, node: UInt32(number))
         }
-        let events = degraded(&queue, until: .max)
+        let events = drained(&queue, until: .max)
         #expect(events.count == times.count)
         #expect(events.map(\.time) == times.sorted())
         for (earlier, later) in zip(events, events.dropFirst()) where earlier.time == later.time {
@@ -56,11 +56,11 @@ struct EventQueueTests {
         for time in [5, 1_048_576, 4_294_967_296, 9_000_000_000] as [UInt64] {
             queue.schedule(0, at: time, node: 0)
         }
-        #expect(degraded(&queue, until: 4).isEmpty)
-        #expect(degraded(&queue, until: 4_294_967_295).map(\.time) == [5, 1_048_576])
-        #expect(degraded(&queue, until: 4_294_967_296).map(\.time) == [4_294_967_296])
+        #expect(drained(&queue, until: 4).isEmpty)
+        #expect(drained(&queue, until: 4_294_967_295).map(\.time) == [5, 1_048_576])
+        #expect(drained(&queue, until: 4_294_967_296).map(\.time) == [4_294_967_296])
         #expect(queue.count == 1)
-        #expect(degraded(&queue, until: .max).map(\.time) == [9_000_000_000])
+        #expect(drained(&queue, until: .max).map(\.time) == [9_000_000_000])
     }
 
     @Test("an event in the past is due now")

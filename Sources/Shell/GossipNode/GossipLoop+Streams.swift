@@ -222,7 +222,7 @@ extension GossipLoop {
         }
         counters.add(.errorsSent)
         // Closing with unread bytes would reset the stream, and the peer would lose the reply.
-        stream.stage = .degrading
+        stream.stage = .draining
         stream.queue(codec.bytes(of: reply, as: .accepting))
         write(stream, at: now)
     }
@@ -251,7 +251,7 @@ extension GossipLoop {
         }
         switch stream.stage {
         case .answering: streams.close(stream, sockets.poller)
-        case .degrading:
+        case .draining:
             Sockets.finishSending(stream.descriptor.raw)
             streams.watch(stream, for: .read, sockets.poller)
         case .reading, .waiting: streams.watch(stream, for: .read, sockets.poller)
@@ -276,7 +276,7 @@ extension GossipLoop {
     /// Closes streams whose deadline has passed.
     mutating func expireStreams(at now: Moment) {
         for stream in streams.takeDue(at: now) {
-            if stream.stage != .degrading { counters.add(.streamsTimedOut) }
+            if stream.stage != .draining { counters.add(.streamsTimedOut) }
             fail(stream, at: now)
         }
         execute(at: now)

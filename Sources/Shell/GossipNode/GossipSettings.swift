@@ -46,8 +46,8 @@ package struct GossipSettings: Sendable {
     package var onKeyQuestion:
         @Sendable (SerfKeyRequest, @escaping @Sendable (SerfKeyOutcome) -> Void) -> Void = {
             _,
-            queueBroadcast in
-            queueBroadcast(.failed(.notSaved))
+            answer in
+            answer(.failed(.notSaved))
         }
     package var limits = GossipLimits()
     /// Makes this node a serf agent with these tags.

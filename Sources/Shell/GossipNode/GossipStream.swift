@@ -30,7 +30,7 @@ final class GossipStream {
         case answering
         /// An error reply was sent. Further input is discarded until the peer closes, so that it
         /// can read the reply.
-        case degrading
+        case draining
     }
 
     /// The state of a push/pull that waits for the connection to show this node's address.

@@ -86,7 +86,7 @@ final class LocalNode: Sendable {
     /// Executes serf key requests, like the daemon's key store.
     private func execute(
         _ request: SerfKeyRequest,
-        _ queueBroadcast: @escaping @Sendable (SerfKeyOutcome) -> Void
+        _ answer: @escaping @Sendable (SerfKeyOutcome) -> Void
     ) {
         let (before, outcome) = keys.withLock { cluster in (cluster, cluster.execute(request)) }
         let after = keys.withLock { $0 }
@@ -98,10 +98,10 @@ final class LocalNode: Sendable {
             case .remove(let bytes): (try? SecretKey(bytes)).map { .remove($0) }
             }
         guard before != after, let change, let node = try? running else {
-            queueBroadcast(outcome)
+            answer(outcome)
             return
         }
-        node.keys(change) { _ in queueBroadcast(outcome) }
+        node.keys(change) { _ in answer(outcome) }
     }
 
     func join(_ seeds: [String]) throws {

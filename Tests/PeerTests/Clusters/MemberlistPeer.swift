@@ -79,7 +79,7 @@ final class MemberlistPeer: Sendable {
         (program?.output ?? "").split(separator: "\n").compactMap { try? JSON(String($0)) }
     }
 
-    func queueBroadcast(_ line: String) throws {
+    func send(_ line: String) throws {
         guard let lines = state.withLock({ $0.lines }) else {
             throw HarnessError("\(name) is not running")
         }
@@ -111,7 +111,7 @@ final class MemberlistPeer: Sendable {
     @discardableResult
     func ask(_ line: String, _ answer: String) async throws -> JSON {
         let start = log.count
-        try queueBroadcast(line)
+        try send(line)
         return try await event(answer, from: start)
     }
 

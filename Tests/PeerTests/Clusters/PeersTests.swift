@@ -36,7 +36,7 @@ struct PeersTests {
             let two = try await cluster.peer("g2", 2, "-join", "127.0.0.1:7946", "-meta", "m1")
             #expect(await one.reports("join", of: "g2"))
             #expect(try await two.members() == ["g1", "g2"])
-            try two.queueBroadcast("bcast over there")
+            try two.send("bcast over there")
             try await one.event("msg")
             await two.crash()
             #expect(await one.reports("leave", of: "g2"))

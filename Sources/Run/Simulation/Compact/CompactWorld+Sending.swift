@@ -41,7 +41,7 @@ extension CompactWorld {
     @inline(__always)
     mutating func send(_ bytes: Int, from: Int, to: Int, at time: UInt64) -> UInt64? {
         if isBroadcasting(from) {
-            return queueBroadcast(beside: bytes, from: from, to: to, at: time)
+            return sendBroadcasts(beside: bytes, from: from, to: to, at: time)
         }
         count(lengths.datagram(count: 1, bytes: bytes), .probe)
         guard !isLost(), !members[to].isGone else { return nil }
@@ -64,7 +64,7 @@ extension CompactWorld {
 
     /// Sends a datagram with broadcasts, and with a message of `bytes` bytes unless that is 0.
     @discardableResult
-    mutating func queueBroadcast(beside bytes: Int, from: Int, to: Int, at time: UInt64) -> UInt64?
+    mutating func sendBroadcasts(beside bytes: Int, from: Int, to: Int, at time: UInt64) -> UInt64?
     {
         let length = take(from, beside: bytes)
         count(length, bytes == 0 ? .gossip : .probe)
@@ -215,7 +215,7 @@ extension CompactWorld {
         let crowding = rules.isImmediateSync ? min(4, 1 + depth(of: node) / 64) : 1
         pick(rules.gossipFanout * crowding, by: node, forGossip: true)
         for index in listeners.indices where isBroadcasting(node) {
-            queueBroadcast(beside: 0, from: node, to: Int(listeners[index]), at: now)
+            sendBroadcasts(beside: 0, from: node, to: Int(listeners[index]), at: now)
         }
     }
 

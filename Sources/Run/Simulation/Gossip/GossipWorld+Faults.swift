@@ -48,7 +48,7 @@ extension GossipWorld {
                 at: moment(of: node)
             )
         }
-        degrade(node)
+        drainOutputs(node)
     }
 
     private mutating func crash(_ node: Int) {
@@ -86,7 +86,7 @@ extension GossipWorld {
     private mutating func sendGoodbye(_ node: Int) {
         guard hosts[node].condition == .running else { return }
         hosts[node].engine.handle(.leave, at: moment(of: node))
-        degrade(node)
+        drainOutputs(node)
     }
 
     /// Removes a node that has announced its departure.
@@ -116,10 +116,10 @@ extension GossipWorld {
         if preset.hasLoops {
             // The probe loop sends indirect probes before it accuses a member.
             hosts[node].engine.askLate(at: at)
-            degrade(node)
+            drainOutputs(node)
         }
         hosts[node].engine.wakeIfDue(at: at)
-        degrade(node)
+        drainOutputs(node)
         read(node)
     }
 
@@ -138,7 +138,7 @@ extension GossipWorld {
         let number = UInt64(broadcastCases.count)
         let meta = (0..<8).map { UInt8(truncatingIfNeeded: number >> (8 * UInt64($0))) }
         hosts[node].engine.handle(.update(meta: meta), at: moment(of: node))
-        degrade(node)
+        drainOutputs(node)
     }
 
     /// Starts the counters.

@@ -212,7 +212,7 @@ struct GossipWorld: ~Copyable {
         case .absent, .stopped: return
         case .running:
             if hosts[node].engine.wakeIfDue(at: at) {
-                degrade(node)
+                drainOutputs(node)
                 return
             }
         case .blocked:
@@ -223,7 +223,7 @@ struct GossipWorld: ~Copyable {
             } else {
                 hosts[node].engine.wakeSuspicions(at: at)
             }
-            degrade(node)
+            drainOutputs(node)
             return
         }
         schedule(node)
@@ -250,7 +250,7 @@ struct GossipWorld: ~Copyable {
     }
 
     /// Executes all outputs of a node, then schedules its next wake-up.
-    mutating func degrade(_ node: Int) {
+    mutating func drainOutputs(_ node: Int) {
         while let output = hosts[node].engine.next() { execute(output, of: node) }
         let depth = hosts[node].engine.queueDepth
         if depth > seen.queueDepth { seen.queueDepth = depth }
@@ -332,7 +332,7 @@ struct GossipWorld: ~Copyable {
         case .streamAnswered(let number): answer(number, to: node, at: at)
         case .streamFailed(let number): fail(number, at: at)
         }
-        degrade(node)
+        drainOutputs(node)
     }
 
     private mutating func discard(_ arrival: Host.Arrival) {

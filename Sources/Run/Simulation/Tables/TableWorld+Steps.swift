@@ -37,7 +37,7 @@ extension TableWorld {
             guard hosts[node].condition == .running else { return }
             happened.count(.leave)
             hosts[node].tables.handle(.leave, at: moment(of: node))
-            degrade(node)
+            drainOutputs(node)
         case .stop(let node):
             guard hosts[node].condition == .running else { return }
             happened.count(.stop)
@@ -60,7 +60,7 @@ extension TableWorld {
         guard hosts[node].condition == .stopped else { return }
         hosts[node].condition = .running
         wakeEngines(of: node)
-        degrade(node)
+        drainOutputs(node)
         read(node)
     }
 
@@ -124,7 +124,7 @@ extension TableWorld {
                 at: moment(of: node)
             )
         }
-        degrade(node)
+        drainOutputs(node)
     }
 
     /// Attaches a node that has joined to its networks, and writes its records.
@@ -144,7 +144,7 @@ extension TableWorld {
         calmSince = now
         happened.count(.terminate)
         hosts[node].tables.handle(.restart, at: moment(of: node))
-        degrade(node)
+        drainOutputs(node)
     }
 
     mutating func vanish(_ node: Int) {
@@ -172,7 +172,7 @@ extension TableWorld {
             return
         }
         beginAttachment(of: node, to: network)
-        degrade(node)
+        drainOutputs(node)
     }
 
     private mutating func beginAttachment(of node: Int, to network: Int) {
@@ -187,13 +187,13 @@ extension TableWorld {
         happened.count(.detach)
         oracle.detached(node, from: network, at: now)
         hosts[node].tables.handle(.detach(networks[network]), at: moment(of: node))
-        degrade(node)
+        drainOutputs(node)
     }
 
     private mutating func write(_ node: Int, _ written: [Int]) {
         guard hosts[node].condition == .running else { return }
         change(node, written)
-        degrade(node)
+        drainOutputs(node)
     }
 
     private mutating func change(_ node: Int, _ written: [Int]) {
@@ -230,7 +230,7 @@ extension TableWorld {
             changes.append(NetworkDB.OwnChange(networks[network], keys[record], nil))
         }
         if !changes.isEmpty { hosts[node].tables.handle(.change(changes), at: moment(of: node)) }
-        degrade(node)
+        drainOutputs(node)
     }
 
     /// Starts the counters.

@@ -46,7 +46,7 @@ extension TableWorld {
         if version > 0 {
             if version < highest[place] { seen.backwards += 1 }
             if highest[place] == 0 { countFirst(node) }
-            queueBroadcast(record, upTo: version, to: node, isDeletion: false)
+            countDelivery(record, upTo: version, to: node, isDeletion: false)
             if let since = hiddenSince.removeValue(forKey: place) {
                 seen.hiddenNanoseconds += now - since
             }
@@ -54,7 +54,7 @@ extension TableWorld {
             // A hidden record is not deleted.
             let network = networks[episode.network(record)]
             if hosts[node].tables.entry(change.entry, of: network)?.isDeleted ?? true {
-                queueBroadcast(record, upTo: .max, to: node, isDeletion: true)
+                countDelivery(record, upTo: .max, to: node, isDeletion: true)
             }
             considerFalseDeletion(of: record, at: node)
         }
@@ -73,7 +73,7 @@ extension TableWorld {
         }
     }
 
-    private mutating func queueBroadcast(
+    private mutating func countDelivery(
         _ record: Int,
         upTo version: UInt32,
         to node: Int,
@@ -150,7 +150,7 @@ extension TableWorld {
         let pick = Int(chance.below(UInt64(dead.count), .join, UInt64(node), second))
         guard let peer = hosts[node].engine.table[dead[pick]]?.peer else { return }
         hosts[node].engine.handle(.join([.address(peer)]), at: moment(of: node))
-        degrade(node)
+        drainOutputs(node)
     }
 
     /// Ends the run if every node knows every other.

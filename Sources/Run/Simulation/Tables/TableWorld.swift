@@ -274,7 +274,7 @@ struct TableWorld: ~Copyable {
         hosts[node].wakeAt = .max
         guard hosts[node].condition == .running else { return }
         wakeEngines(of: node)
-        degrade(node)
+        drainOutputs(node)
     }
 
     mutating func wakeEngines(of node: Int) {
@@ -297,7 +297,7 @@ struct TableWorld: ~Copyable {
     }
 
     /// Executes all outputs of a node, then schedules its next wake-up.
-    mutating func degrade(_ node: Int) {
+    mutating func drainOutputs(_ node: Int) {
         while true {
             if let output = hosts[node].engine.next() {
                 execute(output, of: node)
@@ -366,7 +366,7 @@ struct TableWorld: ~Copyable {
         case .streamAnswered(let number): answer(number, to: node, at: at)
         case .streamFailed(let number): fail(number, at: at)
         }
-        degrade(node)
+        drainOutputs(node)
     }
 
     private mutating func deliver(_ parcel: Parcel, to node: Int, at: Moment) {
