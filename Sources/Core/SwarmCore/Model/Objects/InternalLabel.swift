@@ -28,6 +28,14 @@ extension NodeDescription {
         set { engine?.labels[label.rawValue] = newValue }
     }
 
+    /// Without the node's problems, and the other things that only Waggle reads.
+    var withoutStatus: NodeDescription {
+        var plain = self
+        plain.problems = nil
+        plain.engine?.labels = engineLabels
+        return plain
+    }
+
     /// The labels that the container engine itself has.
     package var engineLabels: Labels {
         var labels = Labels()

@@ -93,7 +93,11 @@ extension ClusterState {
         _ description: NodeDescription,
         _ stamp: Stamp
     ) throws(Rejection) {
-        try change(id, stamp) { $0.description = description }
+        // A problem must not make `docker node update` fail as out of sequence.
+        let isStatus =
+            rulesVersion >= .pins
+            && nodes[id]?.value.description?.withoutStatus == description.withoutStatus
+        try change(id, stamp, keepsVersion: isStatus) { $0.description = description }
         succeedFormerNode(by: id, stamp)
     }
 
@@ -158,12 +162,13 @@ extension ClusterState {
     private mutating func change(
         _ id: NodeID,
         _ stamp: Stamp,
+        keepsVersion: Bool = false,
         _ change: (inout Node) -> Void
     ) throws(Rejection) {
         guard let old = nodes[id] else { throw .missing("node", id) }
         var new = old.value
         change(&new)
-        new.meta.touch(stamp)
+        if !keepsVersion { new.meta.touch(stamp) }
         if rulesVersion >= .pins {
             new.leftAt = new.awaySince == nil ? nil : old.value.awaySince ?? stamp.time
         }
