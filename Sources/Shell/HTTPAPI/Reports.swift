@@ -37,6 +37,8 @@ package struct StatusReport: Sendable, Hashable {
     package var index: UInt64 = 0
     /// One sentence each; empty without problems.
     package var problems: [String] = []
+    /// On a manager, those of services and of nodes that are down.
+    package var swarmProblems: [String] = []
 
     /// The node's part in a swarm.
     package struct Swarm: Sendable, Hashable {
@@ -123,7 +125,7 @@ package struct StatusReport: Sendable, Hashable {
             "profile": .string(profile),
             "upstreams": .strings(upstreams),
             "index": .integer(index),
-            "problems": .strings(problems),
+            "problems": .strings(problems), "swarmProblems": .strings(swarmProblems),
         ]
     }
 }

@@ -250,6 +250,9 @@ package final class NameServer: Sendable {
         gate.wait()
     }
 
+    /// Why the redirect rules of sandboxes cannot be restored, by slot.
+    package var redirectFailures: [Int: String] { redirects.failures }
+
     /// Removes the redirect rules of a sandbox.
     package func removeRedirect(at place: Sandbox.Place) {
         // A deleted namespace has lost them already.

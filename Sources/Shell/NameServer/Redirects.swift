@@ -10,6 +10,8 @@ final class Redirects: Sendable {
     private struct Redirect {
         let port: UInt16
         var tables: WatchedTables
+        /// Why the last attempt to restore the rules has failed.
+        var failure: String?
 
         mutating func load() throws {
             do { try load(Redirects.rules) } catch { try load(Redirects.trackingRules) }
@@ -70,13 +72,20 @@ final class Redirects: Sendable {
         }
     }
 
+    /// Why rules that were removed cannot be restored, by slot.
+    var failures: [Int: String] { state.withLock { $0.all.compactMapValues(\.failure) } }
+
     /// Returns whether any are left to watch.
     private func restore() -> Bool {
         for slot in state.withLock({ Array($0.all.keys) }) {
             state.withLock { state in
                 // After a failure, the next check finds the same.
-                if (try? state.all[slot]?.tables.check()) == .lostRules {
-                    try? state.all[slot]?.load()
+                guard let found = try? state.all[slot]?.tables.check() else { return }
+                do {
+                    if found == .lostRules { try state.all[slot]?.load() }
+                    state.all[slot]?.failure = nil
+                } catch {
+                    state.all[slot]?.failure = (error as? Program.Failure)?.message ?? "\(error)"
                 }
             }
         }

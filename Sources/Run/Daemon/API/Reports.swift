@@ -33,7 +33,14 @@ enum Reports {
     static func problems(_ state: borrowing ControlState) -> [NodeProblem] {
         var list: [NodeProblem] = []
         func add(_ check: Finding.Check, _ text: String) { list.append(NodeProblem(check, text)) }
+        let failures = state.server.redirectFailures
         for hosted in sorted(state.keeper.sandboxes) {
+            if let why = failures[hosted.slot] {
+                add(
+                    .firewall,
+                    "sandbox \(hosted.sandbox.name) resolves no names, since its table waggle-dns cannot be restored: \(why); restart that container"
+                )
+            }
             for error in [hosted.error, hosted.filesError].compactMap({ $0 }) {
                 add(.node, "sandbox \(hosted.sandbox.name): \(error)")
             }
