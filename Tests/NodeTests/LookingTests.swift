@@ -15,7 +15,7 @@ struct LookingTests {
         "status": [
             "version", "node", "planes", "cluster", "engine", "counts", "uptimeSeconds",
             "stateDirectory", "socket",
-            "profile", "upstreams", "index", "problems",
+            "profile", "upstreams", "index", "problems", "swarmProblems",
         ],
         "top": [
             "atMicroseconds", "uptimeSeconds", "nameSample", "questions", "dropped", "names",

@@ -31,6 +31,8 @@ package protocol LocalManager: TransferManager {
 
     var events: EventHistory { get }
 
+    /// What runs short of what was asked; nothing is known without a leader.
+    var shortfalls: [Shortfall] { get }
     /// The error for a change that no leader takes.
     var faultWithoutLeader: DockerFault { get }
     /// Like `states`, also when a leader comes or goes; nil until the manager has replayed its log.

@@ -109,7 +109,7 @@ package enum Views {
             ("socket", Table.cell(document["socket"])),
         ]
         lines.insert(contentsOf: swarm(document), at: 1)
-        for problem in document["problems"]?.arrayValue ?? [] {
+        for problem in ["problems", "swarmProblems"].flatMap({ document[$0]?.arrayValue ?? [] }) {
             lines.append(("problem", Table.cell(problem)))
         }
         return lines.map { $0.0.padded(to: 11) + $0.1 }.joined(separator: "\n")
@@ -153,6 +153,7 @@ package enum Views {
                 Table.cell(finding["node"]), Table.cell(finding["problem"]),
                 Table.cell(finding["fix"])
             )
+            if finding["check"] == "service" { return "\(problem). Fix: \(fix)".printable() }
             let services = (finding["services"]?.arrayValue ?? []).map { Table.cell($0) }
             let more = services.count > 5 ? " and \(services.count - 5) more" : ""
             let effect =

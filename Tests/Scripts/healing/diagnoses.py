@@ -20,20 +20,24 @@ CAUSES = {
     # For a moment, a new build is only on the node where it was deployed.
     "images": ABSENT | {"kill_engine"},
     "node": ABSENT | KERNEL | {"kill_engine"},
+    "service": ABSENT | KERNEL | {"kill_engine"},
 } | dict.fromkeys(("quorum", "swarm", "gossip", "managerPort", "vxlan", "wireguard"), ABSENT)
 # These have to be planted on the node that the finding names.
 LOCAL = {"engine", "disk", "addresses", "upstreams", "firewall"}
 # How long after a fault a node may still list its effects. A closed port has to be seen while it is closed.
 AFTERMATH_SECONDS = 35
+# A task that has failed again and again has to run for this long.
+PROOF_SECONDS = 60
 
 
 def is_planted(finding: dict[str, str], faults: list[Fault], since: float) -> bool:
     """Whether a fault explains a finding of a doctor that began at `since`."""
     if re.search("gets no packets|cannot connect to", finding["problem"]):
         return any(fault.action.__name__ in CLOSING and fault.was_active(since) for fault in faults)
+    aftermath = AFTERMATH_SECONDS + (PROOF_SECONDS if finding["check"] == "service" else 0)
     return any(
         fault.action.__name__ in CAUSES.get(finding["check"], ())
-        and fault.was_active(since - AFTERMATH_SECONDS)
+        and fault.was_active(since - aftermath)
         and (finding["check"] not in LOCAL or finding["node"] == fault.machine.name)
         for fault in faults
     )

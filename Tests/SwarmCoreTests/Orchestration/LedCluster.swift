@@ -56,7 +56,7 @@ struct LedCluster: ~Copyable {
     }
 
     /// The calendar time that managers write.
-    private var time: Timestamp {
+    var time: Timestamp {
         max(cluster.time, Timestamp(nanoseconds: start + Int64(now.nanoseconds)))
     }
 

@@ -6,7 +6,7 @@ package struct Finding: Hashable, Sendable, Codable {
     package enum Check: String, Hashable, Sendable, Codable {
         case engine, kernel, tools, firewall, forwarding, subnets, upstreams, disk, tables, swarm
         case quorum, node, version, clock, certificate, addresses, volumes, images
-        case managerPort, gossip, vxlan, wireguard, mtu, checksums, mesh
+        case managerPort, gossip, vxlan, wireguard, mtu, checksums, mesh, service
     }
 
     package let node: String

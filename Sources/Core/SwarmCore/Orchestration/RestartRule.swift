@@ -36,14 +36,32 @@ struct RestartRule: Sendable {
         task.value.meta.createdAt.advanced(by: delay(of: task))
     }
 
+    /// About when the first of the consecutive failed tasks before this one was created.
+    ///
+    /// It assumes that each has lasted as long as this one.
+    func firstAttempt(before task: Shared<SwarmTask>) -> Timestamp {
+        let (created, count) = (task.value.meta.createdAt, min(task.value.restarts, 100))
+        if count < 2 { return created }
+        let end = task.value.isLive ? created : task.value.times.last?.time ?? created
+        let lifetime = max(end.duration(since: created) - delay(of: task), .zero)
+        let all = (1..<count).reduce(Duration.zero) {
+            $0 + min(delay(after: $1, task.value.cause) + lifetime, Self.provenAfter)
+        }
+        return created.advanced(by: .zero - all)
+    }
+
     private func delay(of task: Shared<SwarmTask>) -> Duration {
-        if task.value.restarts == 0 { return .zero }
+        delay(after: task.value.restarts, task.value.cause)
+    }
+
+    private func delay(after restarts: UInt32, _ cause: TaskCause) -> Duration {
+        if restarts == 0 { return .zero }
         let base = policy.delay ?? Self.delayDefault
-        if task.value.restarts == 1 { return base }
+        if restarts == 1 { return base }
         var delay = max(base, Self.delayMin)
-        if task.value.cause == .ended { return delay }
+        if cause == .ended { return delay }
         let limit = max(base, Self.delayMax)
-        for _ in 1..<min(task.value.restarts, 32) where delay < limit { delay = delay * 2 }
+        for _ in 1..<min(restarts, 32) where delay < limit { delay = delay * 2 }
         return min(delay, limit)
     }
 
@@ -99,7 +117,8 @@ struct RestartRule: Sendable {
         )
     }
 
-    private func time(running task: Shared<SwarmTask>) -> Duration {
+    /// For how long a task ran until its last change.
+    func time(running task: Shared<SwarmTask>) -> Duration {
         guard let start = task.value.times.first(where: { $0.state == .running })?.time,
             let end = task.value.times.last?.time, end > start
         else { return .zero }

@@ -133,5 +133,25 @@ extension MetricsText {
                 Sample([("service", $0.key)], $0.value)
             }
         )
+        var samples: [Sample] = []
+        var seen: Set<[String]> = []
+        for shortfall in manager.shortfalls {
+            guard let name = shortfall.service,
+                seen.insert([name, shortfall.kind.rawValue]).inserted
+            else { continue }
+            samples.append(Sample([("service", name), ("cause", shortfall.kind.rawValue)], 1))
+        }
+        writer.family(
+            "waggle_cluster_service_short",
+            .gauge,
+            "1 while a service has run short of its spec for a minute.",
+            samples
+        )
+        writer.family(
+            "waggle_cluster_nodes_down",
+            .gauge,
+            "Nodes that have been down for a minute, and are not drained.",
+            [Sample([], manager.shortfalls.count { $0.service == nil })]
+        )
     }
 }

@@ -19,6 +19,7 @@ struct SwarmReading: Sendable {
         /// Their numbers by name; nil for a node whose problems are unknown.
         var nodeProblems: [String: Int?] = [:]
         var serviceProblems: [String: Int] = [:]
+        var shortfalls: [Shortfall] = []
     }
 
     var manager: Manager?

@@ -229,6 +229,11 @@ final class SwarmManager: Sendable {
     var state: ClusterState { board.value.state }
     var isLeading: Bool { board.value.isLeading }
 
+    var shortfalls: [Shortfall] {
+        let known = board.value
+        return known.leader == nil ? [] : known.state.shortfalls(at: leadership.time)
+    }
+
     /// Where this machine itself reaches the port.
     var localEndpoint: SocketEndpoint {
         let address = port.endpoint.address

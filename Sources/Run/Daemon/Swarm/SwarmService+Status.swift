@@ -39,7 +39,8 @@ extension SwarmService<SwarmHost> {
                 nodeProblems: Dictionary(
                     state.allNodes.map { ($0.hostname, health.byNode[$0.id]?.count) }
                 ) { $0 ?? $1 == nil ? nil : ($0 ?? 0) + ($1 ?? 0) },
-                serviceProblems: health.byService.mapValues(\.count)
+                serviceProblems: health.byService.mapValues(\.count),
+                shortfalls: manager.shortfalls
             )
         }
         return reading
@@ -70,6 +71,7 @@ extension SwarmService<SwarmHost> {
         let tasks = node.containers.assignment.allTasks.filter { $0.isLive && !$0.isAttachment }
         report.swarm.runningTasks = tasks.count { $0.observed == .running }
         report.swarm.startingTasks = tasks.count - report.swarm.runningTasks
+        report.swarmProblems = (manager?.shortfalls ?? []).prefix(100).map(\.text)
         let state = manager?.state ?? ClusterState()
         func name(_ id: NodeID) -> String { state.node(id)?.hostname ?? "\(id)" }
         report.swarm.leader = node.managers.first { $0.isLeader }.map { name($0.id) }

@@ -59,12 +59,18 @@ package struct SwarmDoctor: Sendable {
             nodes.map { ($0.shownName, health.byNode[$0.id] ?? []) },
             uniquingKeysWith: +
         )
+        // A node that is down has been found already.
+        let short = manager.shortfalls.filter { $0.service != nil }.map {
+            (Finding(node.machine.name, .service, $0.cause, fix: $0.fix), $0.service)
+        }
+        let subjects = Dictionary(short) { first, _ in first }
         return Self.json(
             canCall ? nodes.map(\.shownName) : [node.machine.name],
             diagnosis,
-            state.findings(on: node.machine.name),
+            state.findings(on: node.machine.name) + short.map(\.0),
             services: { finding in
-                listed[finding.node]?.first { $0.text.hasPrefix(finding.problem) }?.services
+                if case let service?? = subjects[finding] { return [service] }
+                return listed[finding.node]?.first { $0.text.hasPrefix(finding.problem) }?.services
                     ?? health.byService.filter {
                         $0.value.contains { $0.hasPrefix(finding.problem) }
                     }.keys.sorted()

@@ -1,0 +1,71 @@
+/// A lasting difference between what was asked of a swarm and what runs.
+package struct Shortfall: Hashable, Sendable {
+    /// The metrics show the names, so they are stable.
+    package enum Kind: String, Hashable, Sendable {
+        /// Tasks end soon after each start.
+        case crashing
+        /// Nodes cannot prepare the tasks, as without their image.
+        case rejected
+        /// A task has failed, and its restart policy allows no other.
+        case stopped
+        /// No node or address fits.
+        case unplaced
+        /// Tasks wait for their volumes.
+        case data
+        /// Tasks wait for a service that does not start.
+        case order
+        case node
+        case update
+        case job
+        case unknown
+    }
+
+    /// What falls short, by its name.
+    package enum Subject: Hashable, Sendable {
+        case service(String)
+        case node(String)
+    }
+
+    /// How long a difference lasts before it counts.
+    static let patience = Duration.seconds(60)
+
+    package let subject: Subject
+    package let kind: Kind
+    /// A sentence that names the subject.
+    package let cause: String
+    /// What to do, with the command.
+    package let fix: String
+
+    /// Nil for a node.
+    package var service: String? {
+        if case .service(let name) = subject { name } else { nil }
+    }
+
+    /// For people.
+    package var text: String { "\(cause); \(fix)" }
+}
+
+extension ClusterState {
+    /// Compares what was asked with what runs, at the swarm's time.
+    package func shortfalls(at time: Timestamp) -> [Shortfall] {
+        var judge = ServiceJudge(state: withVolumeRecords, time: time)
+        let names = allServices.filter { !$0.isPendingDelete }.map(\.name).sorted()
+        return downNodes(at: time) + names.flatMap { judge.shortfalls(of: $0) }
+    }
+
+    /// A drained node may be switched off.
+    private func downNodes(at time: Timestamp) -> [Shortfall] {
+        allNodes.filter {
+            $0.status.state == .down && $0.spec.availability != .drain
+                && $0.stateSince.advanced(by: Shortfall.patience) <= time
+        }
+        .map { node in
+            Shortfall(
+                subject: .node(node.callName),
+                kind: .node,
+                cause: "node \(node.callName) is down",
+                fix: "start it, or if it is gone for good, run 'docker node rm \(node.id)'"
+            )
+        }
+    }
+}
