@@ -10,7 +10,12 @@ extension ServiceRoutes {
     package func overview(service: String, node id: String) async throws -> JSONValue {
         let node = await swarm.node()
         try node.checkManager()
-        let overview = SwarmOverview(swarm.manager?.state ?? ClusterState(), node)
+        let shortfalls = swarm.manager?.shortfalls ?? []
+        let overview = SwarmOverview(
+            swarm.manager?.state ?? ClusterState(),
+            node,
+            shortfalls: shortfalls
+        )
         let events = swarm.manager?.events.pageEvents ?? []
         var json = overview.json(events: events)
         json["node"] = .string(node.machine.name)
@@ -21,6 +26,7 @@ extension ServiceRoutes {
         // The page shows an outdated state without a leader, and says so at once.
         let listed = await swarm.problems(of: node, isThorough: false).filter { $0 != .noQuorum }
         json["problems"] = .strings(((node.hasLeader ? [] : [.noQuorum]) + listed).map(\.text))
+        json["swarmProblems"] = .strings(shortfalls.map(\.text))
         return json
     }
 }

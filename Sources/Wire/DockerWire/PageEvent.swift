@@ -1,3 +1,4 @@
+import Base
 import JSONWire
 package import SwarmCore
 
@@ -28,7 +29,7 @@ package struct PageEvent: Sendable {
             (self.time, isBad, service) = (
                 written.map(state.calendar.date) ?? time, isWarning, owner
             )
-            text = Self.sentence(change, line, details)
+            text = Self.sentence(change, line, details, state)
         } else if let event = SwarmEvent(change, by: state.calendar, at: time),
             event.kind != "service",
             let text = Self.sentence(event)
@@ -43,7 +44,8 @@ package struct PageEvent: Sendable {
     private static func sentence(
         _ change: Change,
         _ line: String,
-        _ details: [String: String]
+        _ details: [String: String],
+        _ state: ClusterState
     ) -> String {
         let (task, node) = (details["task"] ?? "", details["node"] ?? "")
         let why = details["why"].flatMap { $0 == "" ? nil : ": \($0)" } ?? ""
@@ -75,9 +77,32 @@ package struct PageEvent: Sendable {
             {
                 return "Service \(name) was scaled to \(replicas)."
             }
-            return "Service \(name) was \(line.split(separator: " ").last ?? "")."
+            let fields = step.old.flatMap { old in
+                step.new.map { Self.fields(from: old.value.spec, to: $0.value.spec, state) }
+            }
+            return "Service \(name) was \(line.split(separator: " ").last ?? "")\(fields ?? "")."
         default: return line
         }
+    }
+
+    /// The first fields that differ, after a colon; values are hidden as in a plan.
+    private static func fields(
+        from old: ServiceSpec,
+        to new: ServiceSpec,
+        _ state: ClusterState
+    ) -> String {
+        if old == new { return "" }
+        let all = FieldChange.all(
+            from: state.shown(old).withDefaults.json,
+            to: state.shown(new).withDefaults.json
+        )
+        let texts = all.prefix(3).map { field in
+            let name = field.path.trimmingPrefix("TaskTemplate.").trimmingPrefix("ContainerSpec.")
+            let values = [field.old, field.new].map { ($0 ?? "(not set)").clipped(to: 60) }
+            return "\(String(name).clipped(to: 60)) \(values[0]) → \(values[1])"
+        }
+        let more = all.count > texts.count ? ", and \(all.count - texts.count) more" : ""
+        return all.isEmpty ? "" : ": \(texts.joined(separator: ", "))\(more)"
     }
 
     private static func sentence(_ event: SwarmEvent) -> String? {
@@ -98,15 +123,26 @@ package struct PageEvent: Sendable {
     }
 
     /// The last `count` events of the Raft log, newest first; no event's time is after its successor's.
+    ///
+    /// Equal errors count as one, at the place of the newest.
     static func json(_ events: [PageEvent], count: Int) -> JSONValue {
-        var limit = events.last?.time ?? .zero
+        var (limit, rows) = (
+            events.last?.time ?? .zero, [(event: PageEvent, time: Timestamp, count: Int)]()
+        )
+        for event in events.reversed() {
+            // A removal that a manager reads again after a restart has no time of its own.
+            limit = min(limit, event.time)
+            if event.isBad, let known = rows.firstIndex(where: { $0.event.text == event.text }) {
+                rows[known].count += 1
+            } else if rows.count < count {
+                rows.append((event, limit, 1))
+            }
+        }
         return .array(
-            events.suffix(count).reversed().map { event in
-                // A removal that a manager reads again after a restart has no time of its own.
-                limit = min(limit, event.time)
-                return [
-                    "time": .integer(limit.nanoseconds / 1_000_000_000),
-                    "text": .string(event.text),
+            rows.map { event, time, count in
+                [
+                    "time": .integer(time.nanoseconds / 1_000_000_000),
+                    "text": .string(event.text), "count": .integer(count),
                     "bad": .bool(event.isBad), "service": .optional(event.service),
                 ]
             }

@@ -69,6 +69,10 @@ extension SwarmOverview {
             "name": .string(name(of: task)), "id": .string("\(task.id)"),
             "container": .optional(task.status.container.map { _ in task.displayName }),
             "service": .string(task.template.value.serviceAnnotations.name),
+            "isLive": .bool(task.isLive),
+            "image": .string(
+                String(task.template.value.spec.container?.image.prefix { $0 != "@" } ?? "")
+            ),
             "node": .optional(task.node.flatMap { state.node($0)?.hostname }),
             "nodeID": .optional(task.node?.description),
             "state": .string(

@@ -13,8 +13,11 @@ package struct SwarmOverview {
     let state: ClusterState
     let node: DockerNode
     private let health: SwarmHealth
+    /// The texts of shortfalls by service; those of nodes are under nil.
+    private let short: [String?: [String]]
 
-    package init(_ state: ClusterState, _ node: DockerNode) {
+    package init(_ state: ClusterState, _ node: DockerNode, shortfalls: [Shortfall] = []) {
+        short = Dictionary(grouping: shortfalls, by: \.service).mapValues { $0.map(\.text) }
         self.state = state.withVolumeRecords
         self.node = node
         health = SwarmHealth(state, hasLeader: node.hasLeader)
@@ -40,8 +43,21 @@ package struct SwarmOverview {
 
     private func json(_ other: SwarmCore.Node, _ peers: [String: NodePeer]) -> JSONValue {
         var counts: [TaskState: Int] = [:]
+        var reserved = (cpus: 0.0, bytes: 0.0)
         for task in state.tasks(on: other.id) where !task.isAttachment {
             counts[task.observed, default: 0] += 1
+            guard task.isLive, task.observed >= .assigned,
+                let own = task.template.value.spec.resources?.reservations
+            else { continue }
+            reserved = (
+                reserved.cpus + Double(own.nanoCPUs), reserved.bytes + Double(own.memoryBytes)
+            )
+        }
+        func amounts(_ reserved: Double, _ total: Int64?) -> JSONValue {
+            [
+                "reserved": .integer(Int64(min(max(reserved, 0), 1e18))),
+                "total": .integer(total ?? 0),
+            ]
         }
         let manager = node.managers.first { $0.id == other.id }
         let role = manager.map {
@@ -62,6 +78,8 @@ package struct SwarmOverview {
                     return JSONMember(isLost ? "unknown" : state.name, .integer(count))
                 }
             ),
+            "nanoCPUs": amounts(reserved.cpus, other.description?.resources?.nanoCPUs),
+            "memoryBytes": amounts(reserved.bytes, other.description?.resources?.memoryBytes),
             "probes": .bool(other.level >= .probes),
             "brokenPaths": .strings(paths.map { peers[$0]?.name ?? $0 }),
         ]
@@ -71,7 +89,19 @@ package struct SwarmOverview {
         let (counts, tasks) = (TaskCounts(service, in: state), state.tasks(of: service.id))
         let problems = tasks.filter { $0.shownProblem != "" && $0.observed != .shutdown }
             .sorted { $0.meta.createdAt > $1.meta.createdAt }
-        let faults = health.byService[service.name] ?? []
+        let faults = (short[service.name] ?? []) + (health.byService[service.name] ?? [])
+        // The newest task speaks for all with the same state and reason.
+        var merged: [(task: SwarmTask, reason: String, count: Int)] = []
+        for task in problems {
+            let reason = task.shownProblem
+            if let known = merged.firstIndex(where: {
+                $0.task.observed == task.observed && $0.reason == reason
+            }) {
+                merged[known].count += 1
+            } else if merged.count < Self.problemsMax {
+                merged.append((task, reason, 1))
+            }
+        }
         let current = tasks.count {
             $0.observed == .running && !$0.isLost(in: state)
                 && $0.template.value.spec == service.spec.task
@@ -107,10 +137,15 @@ package struct SwarmOverview {
             "faultCount": .integer(faults.count),
             "problemCount": .integer(problems.count),
             "problems": .array(
-                problems.prefix(Self.problemsMax).map { task -> JSONValue in
+                merged.map { task, reason, count -> JSONValue in
                     [
-                        "task": .string(task.displayName), "state": .string(task.observed.name),
-                        "reason": .string(task.shownProblem), "name": .string(name(of: task)),
+                        "task": .string(task.displayName),
+                        "state": .string(
+                            task.isLive && task.node.flatMap(state.node)?.status.state == .down
+                                ? "lost" : task.observed.name
+                        ),
+                        "reason": .string(reason), "name": .string(name(of: task)),
+                        "count": .integer(count),
                     ]
                 }
             ),

@@ -6,9 +6,11 @@ const POLL_MILLISECONDS = 400;
 const SLOW_POLL_MILLISECONDS = 3000;
 const MOODS = {
   running: "good", complete: "good", ready: "good", completed: "good",
-  failed: "bad", rejected: "bad", orphaned: "bad", down: "bad", paused: "bad", "rollback paused": "bad",
+  failed: "bad", rejected: "bad", orphaned: "bad", down: "bad", lost: "bad", paused: "bad", "rollback paused": "bad",
   shutdown: "quiet", remove: "quiet",
 };
+const HEADINGS = ["Task", "Image", "Node", "Address", "State", "Age", "Reason"];
+const ALERTS_MAX = 10;
 const shown = new Map();
 let newest = null;
 
@@ -26,6 +28,8 @@ function element(tag, className, ...children) {
 const line = (...children) => element("div", "line", ...children);
 const quiet = text => element("span", "quiet", text);
 const mood = (state, text = state) => element("span", MOODS[state] ?? "busy", text);
+// A task that is ready still waits for its start.
+const taskMood = (state, text = state) => state === "ready" ? element("span", "busy", text) : mood(state, text);
 const count = (number, noun) => `${number} ${noun}${number === 1 ? "" : "s"}`;
 const link = (key, value, text = value) =>
   Object.assign(element("a", "", text), { href: `#${new URLSearchParams({ [key]: value })}` });
@@ -56,13 +60,18 @@ function nodeState(node) {
   return node.faults ? mood("ready") : mood("unknown", "ready, health unknown");
 }
 
+function drawResources({ nanoCPUs, memoryBytes }) {
+  const share = ({ reserved, total }, size) => [reserved, total].map(amount => +(amount / size).toFixed(2)).join(" of ");
+  return nanoCPUs.total > 0 && line(quiet("reserved"), quiet(`${share(nanoCPUs, 1e9)} CPUs`), quiet(`${share(memoryBytes, 2 ** 30)} GiB`));
+}
+
 function drawNode(node) {
   const tasks = Object.entries(node.tasks).filter(([state]) => state !== "shutdown")
-    .map(([state, number]) => mood(node.state === "down" ? "down" : state, `${number} ${state}`));
+    .map(([state, number]) => taskMood(node.state === "down" ? "down" : state, `${number} ${state}`));
   return element("li", "",
     line(element("strong", "", link("node", node.id, node.name)), element("span", "end", nodeState(node))),
     line(quiet(node.role), quiet(node.address), node.availability !== "active" && mood(node.availability)),
-    line(tasks.length ? tasks : quiet("no tasks")),
+    line(tasks.length ? tasks : quiet("no tasks")), drawResources(node),
     nodeFaults(node).map(text => element("p", "bad", text)));
 }
 
@@ -102,11 +111,12 @@ function serviceRank(service) {
 }
 
 function drawService(service) {
-  const more = service.problemCount - service.problems.length;
+  const more = service.problems.reduce((rest, task) => rest - task.count, service.problemCount);
   return element("li", "",
     serviceLine(service),
     drawUpdate(service), drawFaults(service),
-    service.problems.map(task => line(quiet(task.name), mood(task.state === "running" ? "" : task.state, task.state), task.reason)),
+    service.problems.map(task => line(quiet(task.count > 1 ? count(task.count, "task") : task.name),
+      taskMood(task.state === "running" ? "" : task.state, task.state), task.reason)),
     service.homes.flatMap(home => home.others.map(other => line(quiet(home.task),
       element("span", other.kind === "earlier" ? "bad" : "", `${other.kind} data of ${other.volumes.join(", ")} is on ${other.node}`),
       quiet(`its home is ${home.node}`)))),
@@ -132,15 +142,16 @@ function paths(nodes) {
 }
 
 function drawEvent(event) {
-  return element("li", "event", quiet(new Date(event.time * 1000).toLocaleTimeString()), element("span", event.bad ? "bad" : "", event.text));
+  return element("li", "event", quiet(new Date(event.time * 1000).toLocaleTimeString()),
+    element("span", event.bad ? "bad" : "", event.text), event.count > 1 && quiet(`${event.count} times`));
 }
 
 function drawTask(task) {
   // The last report of a node that is down says nothing about its tasks.
-  const state = task.state === "running" && task.isLost ? "down" : task.state;
+  const state = task.isLive && task.isLost ? "lost" : task.state;
   return element("li", "",
-    link("service", task.service, task.name), task.nodeID ? link("node", task.nodeID, task.node ?? "removed") : quiet("no node"),
-    quiet(task.addresses.join(" ")), mood(task.reason && state === "running" ? "" : state, state), quiet(task.age), element("span", "", task.reason));
+    link("service", task.service, task.name), quiet(task.image), task.nodeID ? link("node", task.nodeID, task.node ?? "removed") : quiet("no node"),
+    quiet(task.addresses.join(" ")), taskMood(task.reason && state === "running" ? "" : state, state), quiet(task.age), element("span", "", task.reason));
 }
 
 function drawHome(home) {
@@ -166,7 +177,9 @@ function drawDetails(swarm) {
   const down = new Set(swarm.nodes.filter(one => one.state === "down").map(one => one.id));
   const tasks = (details?.tasks ?? []).map(task => ({ ...task, age: age(task.since), isLost: down.has(task.nodeID) }));
   const more = (details?.taskCount ?? 0) - tasks.length;
-  show("tasks", more ? [...tasks, more] : tasks, task => task === more ? element("li", "quiet", `and ${more} more`) : drawTask(task), "No tasks.");
+  const drawRow = row => row === HEADINGS ? element("li", "headings", HEADINGS.map(quiet))
+    : row === more ? element("li", "quiet", `and ${more} more`) : drawTask(row);
+  show("tasks", tasks.length ? [HEADINGS, ...tasks, ...more ? [more] : []] : [], drawRow, "No tasks.");
   show("homes", details?.homes ?? [], drawHome, "No local volumes.");
   show("history", details?.events ?? [], drawEvent, "No events yet.");
 }
@@ -184,6 +197,23 @@ function drawSwarm(swarm) {
   show("paths", paths(swarm.nodes), ([kind, text]) => element("p", kind, text));
   show("askers", [...swarm.services.filter(service => service.running), ...swarm.networks].map(one => one.name), name => new Option(name));
   show("events", swarm.events.filter(event => matches(event.text)), drawEvent, empty("No events yet."));
+}
+
+// The problems of this manager, of services, and of the other nodes, each once.
+function allProblems(swarm) {
+  const ofNodes = swarm.nodes.filter(node => node.name !== swarm.node)
+    .flatMap(node => nodeFaults(node).map(text => `${node.name}: ${text}`));
+  return [...swarm.problems, ...swarm.swarmProblems, ...ofNodes];
+}
+
+function verdict(swarm) {
+  const number = allProblems(swarm).length;
+  if (number) return ["bad", `${count(number, "problem")}.`];
+  const down = swarm.nodes.filter(node => node.state !== "ready" && node.availability !== "drain").length;
+  const short = swarm.services.filter(service => ["bad", "busy"].includes(serviceMood(service))).length;
+  const doubts = [down && `${count(down, "node")} not ready`, short && `${count(short, "service")} at work or changing`].filter(Boolean);
+  if (doubts.length) return ["busy", `No lasting problem; ${doubts.join(", ")}.`];
+  return swarm.nodes.some(node => node.state === "ready" && !node.faults) ? ["busy", "No known problem."] : ["good", "No problems."];
 }
 
 function draw(swarm) {
@@ -204,18 +234,20 @@ async function get(path) {
 
 async function refresh() {
   const query = `${view()}`;
-  let problems;
+  let problems, answer;
   try {
     const swarm = await get(`overview?${query}`);
     if (query !== `${view()}`) return;
     draw(newest = swarm);
-    problems = swarm.problems;
+    [problems, answer] = [allProblems(swarm), verdict(swarm)];
     document.body.className = "";
   } catch (error) {
-    problems = [`Lost the daemon: ${error.message}. The page shows the last known state.`];
+    [problems, answer] = [[`Lost the daemon: ${error.message}. The page shows the last known state.`], ["bad", "Unknown."]];
     document.body.className = "stale";
   }
-  show("alerts", problems, text => element("p", "", text));
+  const more = problems.length - ALERTS_MAX;
+  show("verdict", [answer], ([kind, text]) => element("strong", kind, text));
+  show("alerts", more > 1 ? [...problems.slice(0, ALERTS_MAX), `and ${more} more`] : problems, text => element("p", "", text));
 }
 
 async function refreshRemote() {
