@@ -273,8 +273,19 @@ let package = Package(
             swiftSettings: house
         ),
         .target(
+            name: "NodeRuntime",
+            dependencies: [
+                "Agent", "Base", "ClusterPort", "ClusterWire", "DataPlane", "DockerWire", "Gossip", "HTTPAPI",
+                "HTTPClient", "JSONWire", "Journal", "JournalWire", "LinuxSystem", "Manager", "Names", "Node",
+                "NodeStore", "OpenSSL", "Overlay", "Raft", "RaftNode", "SwarmCore", "Tasks", "Transfers", "Waiting", logging,
+            ],
+            path: "Sources/Run/NodeRuntime",
+            swiftSettings: house
+        ),
+        .target(
             name: "Routes",
             dependencies: [
+                "NodeRuntime",
                 "Agent", "Base", "ClusterPort", "DataPlane", "DockerWire", "Gate", "HTTPAPI",
                 "HTTPClient", "JSONWire", "LinuxSystem", "Manager", "Names", "Node", "NodeStore",
                 "OpenSSL", "Overlay", "SwarmCore", "Tasks", "Transfers", "Waiting", logging,
@@ -289,7 +300,7 @@ let package = Package(
                 "JSONWire", "Containers", "Gossip", "GossipWire", "GossipNode", "ClusterWire",
                 "Agent", "ClusterPort", "DataPlane", "DockerWire", "HTTPClient", "Journal",
                 "JournalWire", "Manager", "OpenSSL", "Overlay", "Raft", "RaftNode", "SwarmCore",
-                "Configuration", "Node", "NodeStore", "Routes", "Tasks", "Transfers", "Waiting",
+                "Configuration", "Node", "NodeRuntime", "NodeStore", "Routes", "Tasks", "Transfers", "Waiting",
                 logging,
                 unixSignals,
             ],
@@ -348,7 +359,7 @@ let package = Package(
         .target(
             name: "SimulatedNetworks",
             dependencies: [
-                "Agent", "DataPlane", "Node", "Overlay", "SwarmCore", "Tasks", "Waiting",
+                "Agent", "Base", "DataPlane", "HTTPAPI", "Names", "Node", "NodeRuntime", "Overlay", "SwarmCore", "Tasks", "Waiting",
             ],
             path: "Sources/Testing/SimulatedNetworks",
             swiftSettings: house
@@ -452,13 +463,13 @@ let package = Package(
             [
                 "Agent", "Daemon", "Base", "Gossip", "GossipNode", "HTTPAPI", "Harness",
                 "LinuxSystem", "Manager", "Names", "SwarmCore", "Configuration", "Node",
-                "NodeStore", "Waiting", logging,
+                "NodeRuntime", "NodeStore", "Waiting", logging,
             ]
         ),
         tests(
             "Routes",
             [
-                "Agent", "Base", "Boundaries", "ClusterPort", "Daemon", "DataPlane", "DockerWire",
+                "Agent", "Base", "Boundaries", "ClusterPort", "NodeRuntime", "DataPlane", "DockerWire",
                 "HTTPAPI", "HTTPClient", "InProcess", "JSONWire", "LinuxSystem", "Names", "Node", "NodeStore",
                 "OpenSSL", "Overlay", "Routes", "SimulatedEngine", "SimulatedNetworks", "SwarmCore",
                 "Tasks", "Transfers", "Waiting", logging,
@@ -579,7 +590,7 @@ if extras.contains("benchmarks") {
         benchmark(
             "Port",
             [
-                "Agent", "Base", "Daemon", "DockerWire", "LinuxSystem", "Node", "NodeStore",
+                "Agent", "Base", "NodeRuntime", "DockerWire", "LinuxSystem", "Node", "NodeStore",
                 "Overlay", "SimulatedEngine", "SimulatedNetworks", "SwarmCore", "Tasks", logging,
             ]
         ),

@@ -332,11 +332,11 @@ struct AgentTests {
             engine.with { state in
                 for line in ["one", "two"] { state.write(line, to: "web.1.task1") }
             }
-            var log = try await agent.log(of: try #require(managers.task(task.id)), LogQuery())
-            var frames: [LogFrame] = []
+            var log = try await agent.log(of: try #require(managers.task(task.id)), LogOptions())
+            var frames: [CallFrame] = []
             while let lines = try await log.next() { frames += lines }
-            #expect(frames == ["one\n", "two\n"].map { LogFrame(.output, Array($0.utf8)) })
-            var query = LogQuery()
+            #expect(frames == ["one\n", "two\n"].map { CallFrame(.output, Array($0.utf8)) })
+            var query = LogOptions()
             query.hasTimes = true
             var timedLog = try await agent.log(of: try #require(managers.task(task.id)), query)
             let timed = try await timedLog.next()?.first?.text

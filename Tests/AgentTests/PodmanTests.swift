@@ -95,7 +95,7 @@ struct PodmanTests {
                     managers.calls(task.id) == ["wire", "serve", "announce"]
                 }
                 engine.with { $0.write("hello", to: "web.1.task1") }
-                var log = try await agent.log(of: task, LogQuery())
+                var log = try await agent.log(of: task, LogOptions())
                 #expect(try await log.next()?.first?.text == Array("hello\n".utf8))
                 managers.want(task.id, .shutdown)
                 try await engine.wait { $0.find("waggle-net-task1")?.isRunning == false }

@@ -20,7 +20,7 @@ final class LinkedNode: Sendable {
         /// The number of the last report that the log holds.
         var settled: UInt64?
         var sender: LinkCalls?
-        var logs: [(id: LogID, task: TaskID, query: LogQuery)] = []
+        var logs: [(id: CallID, request: CallRequest)] = []
     }
 
     /// What the test asks of the link's thread.
@@ -77,7 +77,7 @@ final class LinkedNode: Sendable {
                     if change.isComplete { notes.completes += 1 }
                 case .isolated(let isIsolated): notes.isIsolated = isIsolated
                 case .removed(let reason): notes.removal = reason
-                case .sendLog(let id, let task, let query, _): notes.logs.append((id, task, query))
+                case .answerCall(let id, let request, _): notes.logs.append((id, request))
                 case .trouble(let reason): notes.trouble = reason
                 case .settled(let number): notes.settled = number
                 case .connect, .send, .close, .renew, .renewed, .leaving, .drained: break
@@ -92,7 +92,7 @@ final class LinkedNode: Sendable {
         inbox.post(.serve(address, endpoint))
     }
 
-    func openLog(_ id: LogID) async throws -> IncomingCall {
+    func openCall(_ id: CallID) async throws -> IncomingCall {
         try await #require(notes.sender).open(id)
     }
 

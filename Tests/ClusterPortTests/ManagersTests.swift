@@ -224,9 +224,9 @@ struct ManagersTests {
                 let task = try swarm.makeTask("web", on: joined.node)
                 try await LinkedNode.run(joined.identity, [swarm.address]) { node in
                     try await node.wait("the task") { $0.assignment.tasks[task] != nil }
-                    let log = other.port.call(about: task, LogQuery())
+                    let log = other.port.call(.log(task, LogOptions()))
                     try await node.wait("the request") { !$0.logs.isEmpty }
-                    let sender = try await node.openLog(node.notes.logs[0].id)
+                    let sender = try await node.openCall(node.notes.logs[0].id)
                     try await sender.write([65])
                     sender.end()
                     #expect(try await log.read() == [65])

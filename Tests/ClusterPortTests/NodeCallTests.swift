@@ -16,13 +16,13 @@ struct NodeCallTests {
             let task = try swarm.makeTask("web", on: joined.node)
             try await LinkedNode.run(joined.identity, [swarm.address]) { node in
                 try await node.wait("the task") { $0.assignment.tasks[task] != nil }
-                var query = LogQuery()
+                var query = LogOptions()
                 query.tail = "5"
-                let log = swarm.port.call(about: task, query)
+                let log = swarm.port.call(.log(task, query))
                 try await node.wait("the request") { !$0.logs.isEmpty }
                 let wanted = node.notes.logs[0]
-                #expect(wanted.task == task && wanted.query == query)
-                try await body(log, try await node.openLog(wanted.id), (swarm, node, joined.node))
+                #expect(wanted.request == .log(task, query))
+                try await body(log, try await node.openCall(wanted.id), (swarm, node, joined.node))
             }
         }
     }
@@ -30,10 +30,10 @@ struct NodeCallTests {
     @Test("a log arrives as it was sent, and ends")
     func whole() async throws {
         try await run { log, sender, _ in
-            let frames = (0..<100).map { LogFrame($0 % 2 == 0 ? .output : .errors, [UInt8($0)]) }
+            let frames = (0..<100).map { CallFrame($0 % 2 == 0 ? .output : .errors, [UInt8($0)]) }
             try await sender.write(lines: frames)
             sender.end()
-            var seen: [LogFrame] = []
+            var seen: [CallFrame] = []
             while let lines = try await log.readLines() { seen += lines }
             #expect(seen == frames)
         }
@@ -115,9 +115,9 @@ struct NodeCallTests {
             let task = try swarm.makeTask("web", on: joined.node)
             try await LinkedNode.run(joined.identity, [swarm.address]) { node in
                 try await node.wait("the task") { $0.assignment.tasks[task] != nil }
-                var log: NodeCall? = swarm.port.call(about: task, LogQuery())
+                var log: NodeCall? = swarm.port.call(.log(task, LogOptions()))
                 try await node.wait("the request") { !$0.logs.isEmpty }
-                let sender = try await node.openLog(node.notes.logs[0].id)
+                let sender = try await node.openCall(node.notes.logs[0].id)
                 try await sender.write([1])
                 #expect(try await log?.read() == [1])
                 log = nil

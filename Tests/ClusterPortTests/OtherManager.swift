@@ -58,7 +58,7 @@ final class OtherManager: Sendable {
                             $0.append(Adopted(connection: connection, status: status, node: node))
                         }
                     },
-                    wantLog: { id, task, query in node.post(.wantLog(id, task, query))
+                    requestCall: { id, request in node.post(.requestCall(id, request))
                     }
                 )
             )

@@ -1,3 +1,4 @@
+@testable import NodeRuntime
 import Base
 import Daemon
 import Gossip

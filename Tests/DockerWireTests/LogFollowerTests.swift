@@ -20,7 +20,7 @@ struct LogFollowerTests {
     /// Each word is a second and a letter; capitals go to standard error.
     private func take(_ words: String, _ follower: inout LogFollower) -> String {
         let frames = words.split(separator: " ").map { word in
-            LogFrame(
+            CallFrame(
                 word.last?.isUppercase == true ? .errors : .output,
                 Array("1970-01-01T00:00:\(word.prefix(2))Z \(word.suffix(1))".utf8)
             )

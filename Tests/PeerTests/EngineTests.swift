@@ -67,9 +67,9 @@ struct EngineTests {
 
         let name = first.displayName
         #expect(try await engine.docker("exec", name, "sh", "-c", "echo $SLOT") == "1")
-        var log = try await agent.log(of: try #require(managers.task(first.id)), LogQuery())
+        var log = try await agent.log(of: try #require(managers.task(first.id)), LogOptions())
         let frame = try await log.next()?.first
-        #expect(frame == LogFrame(.output, Array("hello\n".utf8)))
+        #expect(frame == CallFrame(.output, Array("hello\n".utf8)))
 
         managers.want(second.id, .shutdown)
         try await managers.wait(second.id, .shutdown)

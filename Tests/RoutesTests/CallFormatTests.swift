@@ -38,14 +38,6 @@ struct CallFormatTests {
         }
     }
 
-    @Test("the purposes of calls keep their numbers")
-    func numbers() {
-        let all: [LogQuery.Purpose] = [
-            .log, .examination, .container, .volumes, .images, .questions, .volumeSurvey, .move,
-        ]
-        #expect(all.map(\.rawValue) == [0, 1, 2, 3, 4, 5, 6, 7])
-    }
-
     @Test("a volume has the checksum that the other end of a move computes")
     func checksum() async throws {
         let files = FileManager.default

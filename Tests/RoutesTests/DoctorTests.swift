@@ -1,3 +1,4 @@
+import SimulatedNetworks
 import Base
 import InProcess
 import JSONWire
@@ -8,14 +9,14 @@ import SwarmCore
 import Testing
 import Waiting
 
-@testable import Daemon
+@testable import NodeRuntime
 @testable import Routes
 
 @Suite("The doctor on two nodes", .timeLimit(.minutes(3)))
 struct DoctorTests {
     private func report(_ list: String = "findings", on node: TestNode) async throws -> [JSONValue]
     {
-        await SwarmDoctor(swarm: try node.swarm, host: node.host).report()[list]?.arrayValue ?? []
+        await SwarmDoctor(swarm: try node.swarm).report()[list]?.arrayValue ?? []
     }
 
     @Test("it has the other node's own problems, and blames no port of nodes that are starting")
@@ -30,8 +31,8 @@ struct DoctorTests {
                 name: try DomainName("corp"),
                 upstreams: [UpstreamChoice(Loopback.own(port: 5_354))]
             )
-            worker.host.routes.publish(UpstreamRoutes(defaults: [], domains: [dead]))
-            worker.host.listed.publish([NodeProblem(.mesh, "port 80/tcp: in use; stop it")])
+            worker.machine.routes.publish(UpstreamRoutes(defaults: [], domains: [dead]))
+            worker.machine.listed.publish([NodeProblem(.mesh, "port 80/tcp: in use; stop it")])
             await worker.engine.kill(endsContainers: false)
             try await eventually {
                 try await report(on: manager).map { "\($0.text("node")):\($0.text("check"))" } == [
@@ -47,9 +48,9 @@ struct DoctorTests {
     func rejoined() async throws {
         try await TestNode.pair { manager, worker in
             try await worker.json("POST", "/swarm/leave")
-            worker.host.listed.publish([NodeProblem(.gossip, "gossip: no other member answers")])
+            worker.machine.listed.publish([NodeProblem(.gossip, "gossip: no other member answers")])
             #expect(try await report(on: worker).map { $0.text("check") } == ["gossip"])
-            worker.host.listed.publish([])
+            worker.machine.listed.publish([])
             try await eventually { manager.state.allNodes.contains { $0.status.state == .down } }
             try await worker.join(manager)
             let fixes = try await report(on: manager).map { $0.text("fix") }

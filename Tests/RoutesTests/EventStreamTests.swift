@@ -1,3 +1,4 @@
+import SimulatedNetworks
 import Base
 import DockerWire
 import HTTPClient
@@ -61,7 +62,7 @@ struct EventStreamTests {
             ]
             for (place, (routes, wanted)) in cases.enumerated() {
                 let name = "n\(place)"
-                manager.host.routed.publish(routes.compactMap { CIDR($0) })
+                manager.machine.routed.publish(routes.compactMap { CIDR($0) })
                 try await manager.json(
                     "POST",
                     "/networks/create",

@@ -1,3 +1,4 @@
+import SimulatedNetworks
 import DockerWire
 import JSONWire
 import Node
@@ -5,7 +6,7 @@ import SwarmCore
 import Testing
 import Waiting
 
-@testable import Daemon
+@testable import NodeRuntime
 @testable import Routes
 
 @Suite("One truth about health", .timeLimit(.minutes(3)))
@@ -26,14 +27,14 @@ struct HealthTests {
             }
             try await manager.run("far")
             try await manager.run("near", on: "one")
-            worker.host.listed.publish([NodeProblem(.vxlan, "a path is broken; mend it")])
+            worker.machine.listed.publish([NodeProblem(.vxlan, "a path is broken; mend it")])
             try await eventually { try shown("nodes") == [[], ["a path is broken; mend it"]] }
             #expect(try shown("services") == [["two: a path is broken; mend it"], []])
-            let report = await SwarmDoctor(swarm: try manager.swarm, host: manager.host).report()
+            let report = await SwarmDoctor(swarm: try manager.swarm).report()
             #expect(report["findings"]?.arrayValue?.map { $0["services"] } == [["far"]])
             #expect(try shown("nodes", "state", hasLeader: false) == ["unknown", "unknown"])
             #expect(try shown("services", hasLeader: false) == [.null, .null])
-            worker.host.listed.publish([])
+            worker.machine.listed.publish([])
             try await eventually {
                 try shown("nodes") == [[], []] && shown("services") == [[], []]
             }

@@ -4,7 +4,7 @@ import Routes
 import SimulatedEngine
 import Testing
 
-@testable import Daemon
+@testable import NodeRuntime
 
 @Suite("Scheduled jobs on request", .timeLimit(.minutes(3)))
 struct JobRunTests {

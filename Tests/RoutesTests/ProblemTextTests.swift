@@ -5,7 +5,7 @@ import SimulatedEngine
 import SwarmCore
 import Testing
 
-@testable import Daemon
+@testable import NodeRuntime
 @testable import Routes
 
 @Suite("The words of problems", .timeLimit(.minutes(3)))
@@ -36,7 +36,7 @@ struct ProblemTextTests {
             try await eventually {
                 manager.state.allNodes.allSatisfy { $0.description?.problems?.entries.count == 1 }
             }
-            let report = await SwarmDoctor(swarm: try manager.swarm, host: manager.host).report()
+            let report = await SwarmDoctor(swarm: try manager.swarm).report()
             var lines = report["findings"]?.arrayValue ?? []
             for node in [manager, worker] {
                 lines += try await node.json("GET", "/info")["Warnings"]?.arrayValue ?? []

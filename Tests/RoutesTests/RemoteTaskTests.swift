@@ -5,7 +5,7 @@ import JSONWire
 import SimulatedEngine
 import Testing
 
-@testable import Daemon
+@testable import NodeRuntime
 
 @Suite("Requests for a task on another node", .timeLimit(.minutes(3)))
 struct RemoteTaskTests {
@@ -70,9 +70,7 @@ struct RemoteTaskTests {
     func refused(path: [String]) async throws {
         try await TestNode.pair { manager, _ in
             let task = try #require(TaskID(try await manager.run("web")[0].text("ID")))
-            var query = LogQuery()
-            query.purpose = .container
-            let call = try #require(try manager.swarm.manager?.port.call(about: task, query))
+            let call = try #require(try manager.swarm.manager?.port.call(.container(task)))
             try await call.waitUntilAccepted()
             let head: JSONValue = [
                 "manager": "one", "method": "POST", "version": "1.41", "path": .strings(path),

@@ -1,3 +1,4 @@
+import SimulatedNetworks
 import Waiting
 import HTTPClient
 import JSONWire
@@ -32,7 +33,7 @@ struct StandaloneTests {
     @Test("run --network, network connect and disconnect have their effects when they return")
     func connect() async throws {
         try await TestNode.pair { manager, worker in
-            var connected: [[String]] { worker.host.connected.value.values.map { $0.sorted() } }
+            var connected: [[String]] { worker.machine.connected.value.values.map { $0.sorted() } }
             try await create("back", "front", at: manager)
             #expect(try await run(on: "front", at: worker).text == "")
             #expect(connected == [["front"]])

@@ -1,3 +1,4 @@
+import SimulatedNetworks
 import Tasks
 import Base
 import DockerWire
@@ -13,33 +14,26 @@ import SimulatedEngine
 import SwarmCore
 import Testing
 
-@testable import Daemon
+@testable import NodeRuntime
 @testable import Routes
 
 /// A node in this process, with its files, its socket, port 2377 and a simulated engine.
 final class TestNode {
     let engine: SimulatedEngine
-    let host: TestHost
+    let machine = SimulatedMachine()
+    private let name: String
     let http: HTTPClient
     let address = Loopback.own(port: 23_770)
     private let folder = FileManager.default.temporaryDirectory.appending(
         path: "waggle-\(UUID().uuidString.prefix(8))"
     ).path
-    private var daemon: (swarm: SwarmService<TestHost>, api: APIServer, task: Task<Void, Never>)?
+    private var daemon: (swarm: NodeRuntime, api: APIServer, task: Task<Void, Never>)?
 
     private init(_ name: String) async throws {
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
         engine = SimulatedEngine(socketPath: folder + "/engine.sock")
         http = HTTPClient(socketPath: folder + "/waggle.sock")
-        let machine = MachineFacts.read(name: name)
-        let environment = RouteEnvironment(
-            engine: EngineLink(socketPath: engine.socketPath, machine: machine),
-            socket: MountedSocket(engine: engine.socketPath, own: [http.socketPath]),
-            machine: machine,
-            stateDirectory: folder,
-            logger: Logger(label: name) { _ in SwiftLogNoOpLogHandler() }
-        )
-        host = TestHost(environment)
+        self.name = name
         engine.with { [folder] in ($0.images, $0.volumeFolder) = (["box:1"], folder + "/volumes") }
         try await engine.start()
         try await start()
@@ -70,18 +64,24 @@ final class TestNode {
         }
     }
 
-    var swarm: SwarmService<TestHost> { get throws { try #require(daemon?.swarm) } }
+    var swarm: NodeRuntime { get throws { try #require(daemon?.swarm) } }
     var state: ClusterState { daemon?.swarm.driver.state ?? ClusterState() }
 
     func start() async throws {
-        var settings = NodeDriver.Settings(
-            folder: SwarmFolder(stateDirectory: folder),
-            machine: host.environment.machine
+        var settings = NodeSettings(
+            name: name,
+            stateDirectory: folder,
+            engineSocket: engine.socketPath,
+            tasks: TaskSettings(
+                runtimeDirectory: folder,
+                socket: MountedSocket(engine: engine.socketPath, own: [http.socketPath]),
+                devices: NodeDevices(allowed: [])
+            )
         )
-        (settings.engineSocket, settings.listen, settings.advertise) = (
-            engine.socketPath, address, address
-        )
-        let swarm = try SwarmService(settings, host: host)
+        (settings.listen, settings.advertise) = (address, address)
+        let logger = Logger(label: name) { _ in SwiftLogNoOpLogHandler() }
+        let swarm = try NodeRuntime(settings, machine: machine, logger: logger)
+        swarm.serveCalls()
         await swarm.begin(createsSwarm: false)
         let routes = DockerRoutes(swarm: swarm, access: EngineAccess(socketPath: nil))
         let handler = APIExchangeHandler(bodyMode: DockerRoutes.bodyMode) {

@@ -7,7 +7,7 @@ import SimulatedEngine
 import SwarmCore
 import Testing
 
-@testable import Daemon
+@testable import NodeRuntime
 @testable import Transfers
 
 @Suite("Volumes on two nodes", .timeLimit(.minutes(3)))
@@ -41,7 +41,7 @@ struct VolumeTests {
             id: .random(in: 1 ... .max)
         )
         let mover = try Mover(change, replaces: false, in: manager.state, at: Clock.now())
-        let running = try #require(try manager.swarm.running.manager)
+        let running = try #require(try manager.swarm.manager)
         return await MoveDriver(running).start(mover).reduce(nil) { $1 }
     }
 

@@ -2,7 +2,7 @@ import SimulatedNetworks
 import Tasks
 import Agent
 import Base
-import Daemon
+import NodeRuntime
 import DockerWire
 import Foundation
 import Logging
@@ -29,15 +29,6 @@ struct BenchNode: Sendable {
         engine = runsTasks ? SimulatedEngine(socketPath: folder.path + "/engine.sock") : nil
         engine?.with { $0.images = ["box:1"] }
         try await engine?.start()
-        var machine = DockerNode.Machine()
-        machine.name = name
-        var settings = NodeDriver.Settings(
-            folder: SwarmFolder(stateDirectory: folder.path),
-            machine: machine
-        )
-        settings.engineSocket = engine?.socketPath
-        settings.listen = SocketEndpoint(Self.address)
-        settings.advertise = settings.listen
         var logger = Logger(label: name)
         logger.logLevel = .error
         let tasks = TaskSettings(
@@ -45,7 +36,15 @@ struct BenchNode: Sendable {
             socket: MountedSocket(engine: nil, own: []),
             devices: NodeDevices(allowed: [])
         )
-        driver = try NodeDriver(settings, host: NoNetworks(taskSettings: tasks), logger: logger)
+        var settings = NodeSettings(
+            name: name,
+            stateDirectory: folder.path,
+            engineSocket: engine?.socketPath,
+            tasks: tasks
+        )
+        settings.listen = SocketEndpoint(Self.address)
+        settings.advertise = settings.listen
+        driver = try NodeDriver(settings, machine: SimulatedMachine(), logger: logger)
         try await driver.run(.start)
         var join = JoinSwarm()
         (join.remoteAddresses, join.token) = ([Self.address], token ?? "")
@@ -76,21 +75,4 @@ struct BenchNode: Sendable {
         await engine?.kill(endsContainers: false)
         try FileManager.default.removeItem(at: folder)
     }
-}
-
-/// A machine whose kernel is left alone.
-private struct NoNetworks: NodeHost, NodeNetworks {
-    let taskSettings: TaskSettings
-    let taskNetworks: any TaskNetworks = SimulatedNetworks()
-    let problem: String? = nil
-
-    func check() {}
-    func chooseSubnets(bits: Int) -> (pools: [CIDR], gateway: CIDR?) {
-        (NewCluster.defaultPools, nil)
-    }
-    func networks(of node: RunningNode) -> any NodeNetworks { self }
-    func clear(_ node: NodeID?) {}
-    func run() {}
-    func perform(_ job: NetworkUpkeep.Job) -> [OverlayProblem]? { nil }
-    func release() {}
 }

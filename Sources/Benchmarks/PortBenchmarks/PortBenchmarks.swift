@@ -1,4 +1,4 @@
-import Daemon
+import NodeRuntime
 import Foundation
 import LinuxSystem
 import Node

@@ -281,7 +281,7 @@ package struct ActiveNode: ~Copyable {
         case .drained(let task, let isConfirmed):
             work?.handle(.drained(task, isConfirmed: isConfirmed), at: now)
             return
-        case .connect, .send, .close, .renew, .renewed, .sendLog: break
+        case .connect, .send, .close, .renew, .renewed, .answerCall: break
         }
         outputs.append(.link(output))
     }

@@ -1,3 +1,4 @@
+import NodeRuntime
 import Tasks
 import Agent
 import Base
@@ -65,11 +66,12 @@ package struct Daemon: Sendable {
             )
         }
         let gossip = GossipControl(loop: loop, logger: logger)
-        let swarm: SwarmService<SwarmHost>
+        let swarm: NodeRuntime
+        let machine: LinuxMachine
         do {
             // A member of a swarm gossips once the swarm has told its networks' ids.
             if !isMember { try await gossip.begin() }
-            swarm = try self.swarm(engine, besides: sockets.paths, loop, gossip, logger)
+            (swarm, machine) = try self.swarm(engine, besides: sockets.paths, loop, gossip, logger)
         } catch {
             loop.stop()
             throw error
@@ -77,7 +79,7 @@ package struct Daemon: Sendable {
         await swarm.begin(createsSwarm: configuration.cluster?.begins ?? false)
         let api: APIServer
         do {
-            api = try await bind(sockets, loop, gossip, swarm, logger)
+            api = try await bind(sockets, swarm, machine, logger)
         } catch {
             await swarm.end()
             await gossip.end(isLeaving: false)
@@ -121,7 +123,7 @@ package struct Daemon: Sendable {
         ServiceNotification.send(.ready)
         // Beside the requests, since it reads the mounts of every container.
         if Host.isRoot { Task { await onThread { sockets.renewMounts(logger) } } }
-        let zone = Task { await swarm.environment.zone.run(on: swarm, swarm.host) }
+        let zone = Task { await swarm.zone.run(on: swarm) }
         let signal = await services.run(ending)
         zone.cancel()
         ServiceNotification.send(.stopping)
@@ -152,44 +154,43 @@ package struct Daemon: Sendable {
         _ loop: ControlLoop,
         _ gossip: GossipControl,
         _ logger: Logger
-    ) throws -> SwarmService<SwarmHost> {
+    ) throws -> (NodeRuntime, LinuxMachine) {
         var conflicts: [String] = []
         if configuration.gossip?.join.isEmpty == false { conflicts.append("gossip.join") }
         if configuration.gossip?.keys.isEmpty == false { conflicts.append("gossip.keys") }
-        var settings = NodeDriver.Settings(
-            folder: SwarmFolder(stateDirectory: configuration.stateDirectory),
-            machine: MachineFacts.read(name: configuration.nodeName)
+        var settings = NodeSettings(
+            name: configuration.nodeName,
+            stateDirectory: configuration.stateDirectory,
+            engineSocket: engineSocket,
+            tasks: TaskSettings(
+                runtimeDirectory: configuration.runtimeDirectory,
+                socket: MountedSocket(engine: engineSocket, own: ownSockets),
+                devices: NodeDevices(allowed: configuration.devices)
+            )
         )
-        settings.engineSocket = engineSocket
         settings.listen = configuration.cluster?.listen
         settings.advertise = configuration.cluster?.advertise
-        let around = SwarmHost.Surroundings(
+        let environment = LinuxMachine.Environment(
             loop: loop,
             gossip: gossip,
-            engine: EngineLink(socketPath: engineSocket, machine: settings.machine),
             overlay: overlay,
             external: external,
-            folder: settings.folder,
-            runtimeDirectory: configuration.runtimeDirectory,
-            machine: settings.machine,
-            socket: MountedSocket(engine: engineSocket, own: ownSockets),
-            devices: NodeDevices(allowed: configuration.devices),
+            settings: settings,
             logger: logger
         )
-        let host = SwarmHost(around, conflicts: conflicts, runsTasks: engineSocket != nil)
-        let swarm = try SwarmService(settings, host: host)
-        ResolverSearch(swarm: swarm, host: host).register(with: swarm.driver.calls)
-        return swarm
+        let machine = LinuxMachine(environment, conflicts: conflicts)
+        let swarm = try NodeRuntime(settings, machine: machine, logger: logger)
+        swarm.serveCalls()
+        return (swarm, machine)
     }
 
     private func bind(
         _ sockets: APISockets,
-        _ loop: ControlLoop,
-        _ gossip: GossipControl,
-        _ swarm: SwarmService<SwarmHost>,
+        _ swarm: NodeRuntime,
+        _ machine: LinuxMachine,
         _ logger: Logger
     ) async throws -> APIServer {
-        let local = LocalAPI(loop: loop, gossip: gossip, swarm: swarm)
+        let local = LocalAPI(swarm: swarm, machine: machine)
         let access = EngineAccess(socketPath: swarm.settings.engineSocket)
         let docker = DockerRoutes(swarm: swarm, access: access)
         let backups = SwarmRoutes(swarm: swarm, access: access)
@@ -214,7 +215,7 @@ package struct Daemon: Sendable {
         limits.headBytesMax = Self.headBytesMax
         var listeners = sockets.listeners(handler)
         if let listen = configuration.metrics.listen {
-            var observer = APIListener(.tcp(listen)) { await Self.observe($0, loop, swarm) }
+            var observer = APIListener(.tcp(listen)) { await Self.observe($0, swarm, machine) }
             // The default address was not configured, so its failure is only a warning.
             observer.isOptional = !configuration.metrics.isExplicit
             listeners.append(observer)
@@ -233,14 +234,15 @@ package struct Daemon: Sendable {
     /// Answers `/metrics` and `/healthz`.
     private static func observe(
         _ request: APIRequest,
-        _ loop: ControlLoop,
-        _ swarm: SwarmService<SwarmHost>
+        _ swarm: NodeRuntime,
+        _ machine: LinuxMachine
     ) async -> APIResponse {
+        let loop = machine.environment.loop
         guard request.method == "GET" else { return .failure(405, "only GET is allowed") }
         switch request.path {
         case ["metrics"]:
-            let reading = await swarm.host.around.gossip.service?.reading()
-            let (part, problems) = (swarm.reading(), await swarm.problems().count)
+            let reading = await machine.environment.gossip.service?.reading()
+            let (part, problems) = (swarm.reading(machine.networks), await swarm.problems().count)
             let text = try? await loop.perform { state in
                 MetricsText.text(state, reading, part, problems: problems)
             }

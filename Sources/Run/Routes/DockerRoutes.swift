@@ -1,3 +1,4 @@
+package import NodeRuntime
 import Tasks
 import Transfers
 import Base
@@ -12,12 +13,12 @@ import SwarmCore
 
 /// Answers the `docker` command: `DockerAPI` decides, and this carries it out.
 package struct DockerRoutes: Sendable {
-    private let swarm: any LocalNode
+    private let swarm: NodeRuntime
     private let access: EngineAccess
     private let containers: ContainerRoutes
     private let remote: RemoteTasks
 
-    package init(swarm: any LocalNode, access: EngineAccess) {
+    package init(swarm: NodeRuntime, access: EngineAccess) {
         self.swarm = swarm
         self.access = access
         containers = ContainerRoutes(swarm)
@@ -80,7 +81,11 @@ package struct DockerRoutes: Sendable {
             do { try await swarm.hold(node.image, for: commands) } catch {
                 return whole(.failure(error))
             }
-            let reply = await propose(commands, isRemoval: docker.method == "DELETE", reply)
+            let reply = await propose(
+                commands,
+                mayUseReservedDisk: docker.method == "DELETE",
+                reply
+            )
             return whole(pin.completing(reply))
         case .order(let order): return whole(await swarm.execute(order))
         case .logs(let request):
@@ -89,7 +94,8 @@ package struct DockerRoutes: Sendable {
             }
             return SwarmLogs(swarm: swarm, manager: manager, request: request).answer
         case .events(let wanted):
-            let sources = [manager?.events.log, swarm.running.networkEvents?.log].compactMap {
+            let sources = [manager?.events.log, swarm.parts?.node.containers.events.log].compactMap
+            {
                 $0.map { EventLog.Reader($0, hasHistory: wanted.since != nil) }
             }
             var begin: (@Sendable () async throws -> HTTPCall)?
@@ -118,7 +124,7 @@ package struct DockerRoutes: Sendable {
             }
             if merge.commands.isEmpty { return whole(merge.reply(await engine, [])) }
             let engineReply = await engine
-            let reply = await propose(merge.commands, isRemoval: true) { outcomes in
+            let reply = await propose(merge.commands, mayUseReservedDisk: true) { outcomes in
                 merge.reply(engineReply, outcomes)
             }
             return whole(reply)
@@ -127,12 +133,14 @@ package struct DockerRoutes: Sendable {
 
     private func propose(
         _ commands: [Command],
-        isRemoval: Bool,
+        mayUseReservedDisk: Bool,
         _ reply: ([Outcome]) -> DockerReply
     ) async -> DockerReply {
         guard let manager = swarm.manager else { return .failure(.noLeader) }
         do {
-            return reply(try await manager.propose(commands, isRemoval: isRemoval))
+            return reply(
+                try await manager.propose(commands, mayUseReservedDisk: mayUseReservedDisk)
+            )
         } catch {
             return .failure(error)
         }
@@ -156,7 +164,7 @@ package struct DockerRoutes: Sendable {
                         .json(task.asContainer(in: swarm.manager?.state ?? ClusterState()))
                     )
                 }
-                guard task.node == swarm.running.member?.id else {
+                guard task.node == swarm.member?.id else {
                     return try await remote.answer(request, input, for: task)
                 }
                 request = request.with(container: task.status.container?.id)
@@ -173,13 +181,13 @@ package struct DockerRoutes: Sendable {
             let name = TaskName(text), let task = swarm.task(named: name),
             !(name.isID(of: task) && request.isOfInspectCommand)
         else { return nil }
-        if task.node == swarm.running.member?.id, text == task.status.container?.id { return nil }
+        if task.node == swarm.member?.id, text == task.status.container?.id { return nil }
         // A manager needs no engine of its own to reach other nodes.
         return await (try? swarm.engine.proxy())?.inspect(text) == nil ? (task, name) : nil
     }
 }
 
-extension LocalNode {
+extension NodeRuntime {
     /// The node with everything that the answer to this request depends on.
     func node(
         for request: DockerRequest,
@@ -187,7 +195,7 @@ extension LocalNode {
     ) async throws(DockerFault) -> DockerNode {
         var node = await node()
         node.machine.apiVersion = engine.versions.upperBound
-        if request.method == "POST" { node.socketDirectories = environment.socket.directories }
+        if request.method == "POST" { node.socketDirectories = settings.tasks.socket.directories }
         if request.route == .createNetwork, node.membership == .manager {
             node.routes = await routes()
         }

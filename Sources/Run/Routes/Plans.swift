@@ -1,3 +1,4 @@
+package import NodeRuntime
 import Base
 import DockerWire
 package import HTTPAPI
@@ -24,11 +25,11 @@ package final class Plans: Sendable {
         let end = ContinuousClock.now + lifetime
     }
 
-    private let swarm: any LocalNode
+    private let swarm: NodeRuntime
     private let plans = Mutex<[String: Plan]>([:])
 
     /// Begins without plans.
-    package init(swarm: any LocalNode) { self.swarm = swarm }
+    package init(swarm: NodeRuntime) { self.swarm = swarm }
 
     /// Answers a request below `/waggle/v1/swarm/plans`, whose path is the rest.
     package func answer(_ request: APIRequest) async throws -> APIResponse {

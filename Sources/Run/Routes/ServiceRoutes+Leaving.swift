@@ -1,3 +1,6 @@
+import NodeRuntime
+import NodeStore
+import Waiting
 import Base
 package import DockerWire
 package import HTTPAPI
@@ -26,28 +29,28 @@ extension ServiceRoutes {
         if await swarm.node().membership == .locked {
             throw DockerFault(503, "this node is locked; run 'docker swarm unlock'")
         }
-        let (parts, assignment) = (swarm.running, swarm.containers.assignment)
+        let assignment = swarm.containers.assignment
         var grace: JSONValue = [:]
         for task in assignment.allTasks where task.isLive && !task.isAttachment {
             grace[task.serviceSlot.service] = .integer(
                 task.template.value.spec.container?.stopGracePeriod?.components.seconds ?? 10
             )
         }
-        let peers = parts.member == nil ? [] : assignment.peers.map(\.value)
+        let peers = swarm.member == nil ? [] : assignment.peers.map(\.value)
         return [
             "nodes": .array(
                 peers.map { ["address": .string($0.address), "name": .string($0.name)] }
             ),
-            "address": .optional(parts.member?.tunnel.map { "\($0)" }),
+            "address": .optional(swarm.member?.tunnel.map { "\($0)" }),
             "keys": .array(
-                (parts.welcome?.keys ?? []).map { key in
+                (swarm.parts?.node.orders.value.swarm?.keys ?? []).map { key in
                     let bytes = key.key
                     return .base64(SHA256.hash(bytes.span))
                 }
             ),
-            "graceSeconds": grace, "isManager": .bool(parts.manager != nil),
-            "unlockKey": .optional(parts.manager?.state.unlockKeyText),
-            "stateDirectory": .string(swarm.environment.stateDirectory),
+            "graceSeconds": grace, "isManager": .bool(swarm.manager != nil),
+            "unlockKey": .optional(swarm.manager?.state.unlockKeyText),
+            "stateDirectory": .string(swarm.settings.folder.stateDirectory),
         ]
     }
 

@@ -1,3 +1,4 @@
+import NodeRuntime
 import Transfers
 import DockerWire
 package import JSONWire

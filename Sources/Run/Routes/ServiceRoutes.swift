@@ -1,3 +1,4 @@
+package import NodeRuntime
 import Transfers
 import Base
 package import DockerWire
@@ -7,9 +8,9 @@ import SwarmCore
 
 /// What `waggle jobs` and `waggle rebalance` ask of a manager.
 package struct ServiceRoutes: Sendable {
-    let swarm: any LocalNode
+    let swarm: NodeRuntime
 
-    package init(swarm: any LocalNode) { self.swarm = swarm }
+    package init(swarm: NodeRuntime) { self.swarm = swarm }
 
     func state(isWriting: Bool) async throws(DockerFault) -> ClusterState {
         let newest = await swarm.manager?.current(isWriting: isWriting)
@@ -65,7 +66,7 @@ package struct ServiceRoutes: Sendable {
         }
         let outcomes = try await swarm.manager?.propose(
             [.setJobStatus(service.id, job.status(ofRunDue: nil, at: .now))],
-            isRemoval: false
+            mayUseReservedDisk: false
         )
         if let rejection = outcomes?.first?.rejection { throw DockerFault(rejection) }
     }
@@ -94,7 +95,7 @@ package struct ServiceRoutes: Sendable {
         if !services.isEmpty {
             _ = try await swarm.manager?.propose(
                 services.map { .rebalance($0.id, isWanted: true) },
-                isRemoval: false
+                mayUseReservedDisk: false
             )
         }
         return ["services": .strings(services.map(\.name).sorted())]

@@ -13,8 +13,11 @@ package protocol TransferManager: AnyObject, Sendable {
     var isLeading: Bool { get }
     /// The state now and after each change, until the manager stops.
     func states() -> any AsyncSequence<ClusterState, Never>
-    /// Applies commands as one entry; a nearly full disk takes only removals.
-    func propose(_ commands: [Command], isRemoval: Bool) async throws(DockerFault) -> [Outcome]
+    /// Applies commands as one entry; the rest of a nearly full disk is reserved for removals.
+    func propose(
+        _ commands: [Command],
+        mayUseReservedDisk: Bool
+    ) async throws(DockerFault) -> [Outcome]
 }
 
 extension TransferManager {
@@ -39,8 +42,8 @@ extension TransferManager {
     }
 
     /// Opens a call that takes messages.
-    func call(_ node: NodeID, for purpose: LogQuery.Purpose) async throws -> NodeCall {
-        let call = port.call(node, for: purpose)
+    func call(_ node: NodeID, for topic: CallRequest.Topic) async throws -> NodeCall {
+        let call = port.call(.node(node, topic))
         try await call.waitUntilAccepted()
         return call
     }

@@ -73,7 +73,7 @@ package final class Agent: Sendable {
     /// Opens the log of a task that has a container on this node.
     package func log(
         of task: SwarmTask,
-        _ query: LogQuery
+        _ query: LogOptions
     ) async throws(EngineFault) -> TaskLog {
         guard let engine else {
             let cause = status.problem ?? "not connected yet"

@@ -3,7 +3,7 @@ import HTTPClient
 import LinuxSystem
 package import SwarmCore
 
-extension LogQuery {
+extension LogOptions {
     fileprivate var text: String {
         let limits = [("since", since), ("until", until), ("tail", tail)].filter { $0.1 != "" }
         return "?stdout=\(hasOutput)&stderr=\(hasErrors)&follow=\(follows)&timestamps=\(hasTimes)"
@@ -31,7 +31,7 @@ package struct TaskLog {
     private var isBusy = false
     private var isTrickling = false
 
-    init(_ engine: EngineClient, _ task: SwarmTask, _ query: LogQuery) async throws(EngineFault) {
+    init(_ engine: EngineClient, _ task: SwarmTask, _ query: LogOptions) async throws(EngineFault) {
         let id = task.status.container?.id ?? ""
         let name = EngineClient.escape(id.isEmpty ? task.displayName : id)
         call = try await engine.open("GET", "/containers/\(name)/logs" + query.text).call
@@ -40,11 +40,11 @@ package struct TaskLog {
     }
 
     /// All lines that have arrived, at least one; nil at the end of the log.
-    package mutating func next() async throws(EngineFault) -> [LogFrame]? {
+    package mutating func next() async throws(EngineFault) -> [CallFrame]? {
         while let part = try await read() {
             if isTerminal {
                 return stride(from: 0, to: part.count, by: Self.frameBytesMax).map {
-                    LogFrame(.output, Array(part[$0...].prefix(Self.frameBytesMax)))
+                    CallFrame(.output, Array(part[$0...].prefix(Self.frameBytesMax)))
                 }
             }
             bytes += part
@@ -56,10 +56,10 @@ package struct TaskLog {
     }
 
     /// Each frame has its stream, three zeros, its length and its text.
-    private mutating func takeFrames() throws(EngineFault) -> [LogFrame] {
-        var (frames, taken) = ([LogFrame](), 0)
+    private mutating func takeFrames() throws(EngineFault) -> [CallFrame] {
+        var (frames, taken) = ([CallFrame](), 0)
         while bytes.count - taken >= 8 {
-            guard let stream = LogFrame.Stream(rawValue: bytes[taken]) else {
+            guard let stream = CallFrame.Stream(rawValue: bytes[taken]) else {
                 throw .unreadable("the log has no stream \(bytes[taken])")
             }
             let count = bytes[taken + 4..<taken + 8].reduce(0) { $0 << 8 | Int($1) }
@@ -67,7 +67,7 @@ package struct TaskLog {
                 throw .unreadable("a line has \(count) bytes")
             }
             if bytes.count - taken < 8 + count { break }
-            frames.append(LogFrame(stream, Array(bytes[taken + 8..<taken + 8 + count])))
+            frames.append(CallFrame(stream, Array(bytes[taken + 8..<taken + 8 + count])))
             taken += 8 + count
         }
         bytes.removeFirst(taken)

@@ -10,7 +10,7 @@ final class CallPipe: Sendable {
     private static let frameBytes = 64
 
     private struct State {
-        var frames: Deque<LogFrame> = []
+        var frames: Deque<CallFrame> = []
         var bytes = 0
         var isFull = false
         /// The number of parts for which the other side has room.
@@ -28,7 +28,7 @@ final class CallPipe: Sendable {
     var hasEnded: Bool { state.withLock { $0.end != nil } }
 
     /// Adds frames; returns false if the next ones have to wait.
-    func add(_ frames: [LogFrame]) -> Bool {
+    func add(_ frames: [CallFrame]) -> Bool {
         change { state in
             for frame in frames {
                 if frame == .credit {
@@ -50,7 +50,7 @@ final class CallPipe: Sendable {
     }
 
     /// Returns no frames at the end; `isDrained`: whether the sender may go on.
-    func take(upTo count: Int) async throws -> (frames: [LogFrame], isDrained: Bool) {
+    func take(upTo count: Int) async throws -> (frames: [CallFrame], isDrained: Bool) {
         try await wait { !$0.frames.isEmpty }
         return try state.withLock { state in
             if state.frames.isEmpty { try state.end?.get() }
@@ -108,7 +108,7 @@ final class CallPipe: Sendable {
     }
 }
 
-extension LogFrame {
+extension CallFrame {
     /// The node has room for one more part.
-    static let credit = LogFrame(.system, [])
+    static let credit = CallFrame(.system, [])
 }

@@ -15,7 +15,7 @@ package final class IncomingCall: Sendable {
         self.input = input
     }
 
-    deinit { inbox.post(.dropLog(token)) }
+    deinit { inbox.post(.dropCall(token)) }
 
     /// Lets the manager send requests with bodies.
     package func accept() async throws { try await write(lines: [.credit]) }
@@ -30,13 +30,13 @@ package final class IncomingCall: Sendable {
         let part = try await receive()
         if part.isEmpty { return nil }
         // This must not wait behind a reply that the manager reads only after it has sent the body.
-        inbox.post(.write(token, NodeMessage.logFrame(.credit).frame) { _ in })
+        inbox.post(.write(token, NodeMessage.callFrame(.credit).frame) { _ in })
         return part
     }
 
     /// Sends a message of at most 1 MiB, which the manager reads as one part.
     package func send(_ message: [UInt8]) async throws {
-        try await write(lines: [LogFrame(.output, message)])
+        try await write(lines: [CallFrame(.output, message)])
     }
 
     /// Sends a part of a reply, as fast as the manager reads it.
@@ -47,10 +47,10 @@ package final class IncomingCall: Sendable {
     }
 
     /// Sends lines of a log in one write.
-    package func write(lines: [LogFrame]) async throws {
+    package func write(lines: [CallFrame]) async throws {
         // Encoded here, because the connection's thread also sends the heartbeats.
-        var bytes = lines.first.map { NodeMessage.logFrame($0).frame } ?? []
-        for line in lines.dropFirst() { bytes += NodeMessage.logFrame(line).frame }
+        var bytes = lines.first.map { NodeMessage.callFrame($0).frame } ?? []
+        for line in lines.dropFirst() { bytes += NodeMessage.callFrame(line).frame }
         try await withCheckedThrowingContinuation { continuation in
             inbox.post(.write(token, bytes) { continuation.resume(with: $0) })
         }
@@ -60,7 +60,7 @@ package final class IncomingCall: Sendable {
     package func finishReply() async throws { try await send([]) }
 
     /// Ends the call; the reason is empty after a success.
-    func end(_ reason: String = "") { inbox.post(.endLog(token, String(reason.prefix(4_096)))) }
+    func end(_ reason: String = "") { inbox.post(.endCall(token, String(reason.prefix(4_096)))) }
 }
 
 /// Opens the connections of a node's calls; for any thread.
@@ -68,10 +68,10 @@ package struct LinkCalls: Sendable {
     let inbox: LinkInbox
 
     /// Throws: `ManagerLink.Failure`.
-    func open(_ id: LogID) async throws -> IncomingCall {
+    func open(_ id: CallID) async throws -> IncomingCall {
         let input = CallPipe()
         let token = try await withCheckedThrowingContinuation { continuation in
-            inbox.post(.openLog(id, input) { continuation.resume(with: $0) })
+            inbox.post(.openCall(id, input) { continuation.resume(with: $0) })
         }
         return IncomingCall(token, inbox, input)
     }

@@ -7,11 +7,11 @@ typealias LinkReply<Value> = @Sendable (Result<Value, ManagerLink.Failure>) -> V
 
 /// A request for the link's thread.
 enum LinkPost: Sendable {
-    case openLog(LogID, CallPipe, LinkReply<UInt64>)
+    case openCall(CallID, CallPipe, LinkReply<UInt64>)
     /// Encoded frames for a call.
     case write(UInt64, [UInt8], LinkReply<Void>)
-    case endLog(UInt64, String)
-    case dropLog(UInt64)
+    case endCall(UInt64, String)
+    case dropCall(UInt64)
     /// The addresses of the manager that was looked up last.
     case resolved(UInt64, [IPAddress], port: UInt16)
 
@@ -19,8 +19,8 @@ enum LinkPost: Sendable {
     func refuse(_ failure: ManagerLink.Failure) {
         switch self {
         case .write(_, _, let reply): reply(.failure(failure))
-        case .openLog(_, _, let reply): reply(.failure(failure))
-        case .endLog, .dropLog, .resolved: break
+        case .openCall(_, _, let reply): reply(.failure(failure))
+        case .endCall, .dropCall, .resolved: break
         }
     }
 }

@@ -7,14 +7,14 @@ struct LinkRoutes {
     /// The port of managers whose address has none.
     private static let defaultPort: UInt16 = 2377
     /// The time in milliseconds in which a log has to be opened; managers wait no longer.
-    private static let logMilliseconds: UInt64 = 10_000
+    private static let callMilliseconds: UInt64 = 10_000
 
     /// The manager of the session.
     var current: SocketEndpoint?
     /// This node's own manager, and where it is reached from here.
     var own: (address: String, endpoint: SocketEndpoint)?
-    /// The managers that read logs which are not open yet.
-    private var readers: [LogID: (endpoint: SocketEndpoint, limit: Moment)] = [:]
+    /// The managers whose calls are not open yet.
+    private var readers: [CallID: (endpoint: SocketEndpoint, limit: Moment)] = [:]
 
     /// Reads an address; nil if it is none.
     func find(_ address: String) -> SeedAddress? {
@@ -22,16 +22,18 @@ struct LinkRoutes {
         return SeedAddress(address, defaultPort: Self.defaultPort)
     }
 
-    /// Notes which manager reads a log; the address is empty for that of the session.
-    mutating func note(_ id: LogID, to address: String) {
+    /// Notes which manager has called; the address is empty for that of the session.
+    mutating func note(_ id: CallID, to address: String) {
         let now = Clock.now()
         readers = readers.filter { now < $0.value.limit }
         var endpoint = current
         if !address.isEmpty, case .address(let other)? = find(address) { endpoint = other }
-        let limit = now.advanced(milliseconds: Self.logMilliseconds)
+        let limit = now.advanced(milliseconds: Self.callMilliseconds)
         if let endpoint { readers[id] = (endpoint, limit) }
     }
 
-    /// The manager that reads the log.
-    mutating func take(_ id: LogID) -> SocketEndpoint? { readers.removeValue(forKey: id)?.endpoint }
+    /// The manager that has called.
+    mutating func take(_ id: CallID) -> SocketEndpoint? {
+        readers.removeValue(forKey: id)?.endpoint
+    }
 }

@@ -3,24 +3,24 @@ import ClusterWire
 import LinuxSystem
 import SwarmCore
 
-/// A node's connection that is not its session: a log, or a session that has ended.
+/// A node's connection that is not its session: a call, or a session that has ended.
 final class LinkStream {
     /// The writer of a log has to wait while more bytes than this are unsent.
     private static let unsentMax = 256 << 10
-    /// The time in milliseconds to open a log, and for the manager to close an ended session.
+    /// The time in milliseconds to open a call, and for the manager to close an ended session.
     private static let patience: UInt64 = 10_000
 
     static let gone = ManagerLink.Failure(description: "the manager has ended the call")
 
     let stream: SecureStream<DispatchMessage>
-    /// The log to open, and who waits for that.
-    var opening: (id: LogID, reply: LinkReply<UInt64>)?
+    /// The call to open, and who waits for that.
+    var opening: (id: CallID, reply: LinkReply<UInt64>)?
     /// Who waits for room, or for the end.
     var writers: [LinkReply<Void>] = []
     var wasSession = false
     /// Gets what the manager sends in a call.
     var input: CallPipe?
-    /// When the connection is closed; nil while a log is open.
+    /// When the connection is closed; nil while a call is open.
     private(set) var deadline: Moment?
 
     init(_ stream: SecureStream<DispatchMessage>) {
@@ -30,7 +30,7 @@ final class LinkStream {
 
     deinit { input?.end(.lost(Self.gone.description)) }
 
-    /// Opens the log once the handshake is done.
+    /// Opens the call once the handshake is done.
     func begin() {
         guard let (id, reply) = opening else { return }
         opening = nil
@@ -38,7 +38,7 @@ final class LinkStream {
         // The input of a call comes in large frames.
         stream.trustPeer()
         stream.allowSlowPeer()
-        stream.send(NodeMessage.openLog(id).frame)
+        stream.send(NodeMessage.openCall(id).frame)
         reply(.success(stream.token))
     }
 

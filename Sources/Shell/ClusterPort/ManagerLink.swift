@@ -20,7 +20,7 @@ package final class ManagerLink {
         case closed
     }
 
-    /// A log cannot be sent.
+    /// A call cannot be sent.
     package struct Failure: Error, CustomStringConvertible {
         package let description: String
 
@@ -53,7 +53,7 @@ package final class ManagerLink {
     var scratch = StreamScratch()
     private var session = Session()
     var routes = LinkRoutes()
-    /// Logs, and sessions that have ended.
+    /// Calls, and sessions that have ended.
     var others: [UInt64: LinkStream] = [:]
     var events = Deque<Event>()
     private var lastToken: UInt64 = 0
@@ -176,7 +176,7 @@ package final class ManagerLink {
         case .renew(let keepsKey): requestCertificate(keepsKey: keepsKey)
         case .renewed(let certificate):
             renew(PortIdentity(root: identity.root, certificate: certificate, key: pending.key))
-        case .sendLog(let id, _, _, let manager): routes.note(id, to: manager)
+        case .answerCall(let id, _, let manager): routes.note(id, to: manager)
         case .assign, .settled, .isolated, .removed, .trouble, .leaving, .drained: break
         }
     }

@@ -43,10 +43,10 @@ package final class ManagerPort: Sendable {
         ///
         /// The status says which member of the log it is, and where that one is reached.
         package var adopt: @Sendable (consuming TLSConnection, ManagerStatus, NodeID) -> Void
-        /// Ask the leader for the log of a task, on this node's own session.
-        package var wantLog: @Sendable (LogID, TaskID, LogQuery) -> Void
+        /// Ask the leader to pass a call on, on this node's own session.
+        package var requestCall: @Sendable (CallID, CallRequest) -> Void
 
-        /// A manager without others needs no `confirm`, no `adopt` and no `wantLog`.
+        /// A manager without others needs no `confirm`, no `adopt` and no `requestCall`.
         package init(
             propose:
                 @escaping @Sendable (
@@ -65,7 +65,7 @@ package final class ManagerPort: Sendable {
             },
             adopt: @escaping @Sendable (consuming TLSConnection, ManagerStatus, NodeID) -> Void =
                 { connection, _, _ in _ = consume connection },
-            wantLog: @escaping @Sendable (LogID, TaskID, LogQuery) -> Void = { _, _, _ in }
+            requestCall: @escaping @Sendable (CallID, CallRequest) -> Void = { _, _ in }
         ) {
             self.propose = propose
             self.sign = sign
@@ -75,7 +75,7 @@ package final class ManagerPort: Sendable {
             self.left = left
             self.confirm = confirm
             self.adopt = adopt
-            self.wantLog = wantLog
+            self.requestCall = requestCall
         }
     }
 
@@ -120,18 +120,11 @@ package final class ManagerPort: Sendable {
         inbox.handle(store, isLeading: isLeading, leader: leader)
     }
 
-    /// Calls a node for something that concerns none of its tasks.
-    package func call(_ node: NodeID, for purpose: LogQuery.Purpose) -> NodeCall {
-        var query = LogQuery()
-        (query.purpose, query.node) = (purpose, node)
-        return call(about: .none, query)
-    }
-
-    /// Calls the node of a task.
-    package func call(about task: TaskID, _ query: LogQuery) -> NodeCall {
-        let id = LogID(high: KernelRandom.uint64(), low: KernelRandom.uint64())
-        let pipe = CallPipe(isLog: query.purpose == .log)
-        if !inbox.post(.wantLog(id, task, query, pipe)) {
+    /// Calls a node.
+    package func call(_ request: CallRequest) -> NodeCall {
+        let id = CallID(high: KernelRandom.uint64(), low: KernelRandom.uint64())
+        let pipe = if case .log = request { CallPipe(isLog: true) } else { CallPipe() }
+        if !inbox.post(.requestCall(id, request, pipe)) {
             counters.add(.refusedLogs)
             pipe.end(.busy)
         }

@@ -23,17 +23,17 @@ package final class NodeCall: Sendable {
     /// Parts that may wait at the node, which ends a call with more than 1 MiB unread.
     private static let window = 3
 
-    private let id: LogID
+    private let id: CallID
     private let pipe: CallPipe
     private let inbox: PortInbox
 
-    init(_ id: LogID, _ pipe: CallPipe, _ inbox: PortInbox) {
+    init(_ id: CallID, _ pipe: CallPipe, _ inbox: PortInbox) {
         self.id = id
         self.pipe = pipe
         self.inbox = inbox
     }
 
-    deinit { inbox.post(.dropLog(id)) }
+    deinit { inbox.post(.dropCall(id)) }
 
     /// Whether the call can take another request.
     package var isOpen: Bool { !pipe.hasEnded }
@@ -69,11 +69,11 @@ package final class NodeCall: Sendable {
     }
 
     /// All lines of a log that have arrived; nil at the end of the call.
-    package func readLines() async throws -> [LogFrame]? { try await take(upTo: .max) }
+    package func readLines() async throws -> [CallFrame]? { try await take(upTo: .max) }
 
-    private func take(upTo count: Int) async throws -> [LogFrame]? {
+    private func take(upTo count: Int) async throws -> [CallFrame]? {
         let (frames, isDrained) = try await pipe.take(upTo: count)
-        if isDrained { inbox.post(.resumeLog(id)) }
+        if isDrained { inbox.post(.resumeCall(id)) }
         return frames.isEmpty ? nil : frames
     }
 }

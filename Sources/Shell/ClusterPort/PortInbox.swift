@@ -23,17 +23,17 @@ enum PortPost: Sendable {
     case confirmed(Dispatch.LinkID, isLeading: Bool)
     case proposed(UInt64, isApplied: Bool)
     case signed(Dispatch.LinkID, SignResult)
-    case wantLog(LogID, TaskID, LogQuery, CallPipe)
-    case input(LogID, [UInt8])
-    case dropLog(LogID)
-    case resumeLog(LogID)
+    case requestCall(CallID, CallRequest, CallPipe)
+    case input(CallID, [UInt8])
+    case dropCall(CallID)
+    case resumeCall(CallID)
     case replace(PortContext)
     case stop
 }
 
 /// Requests to the port's thread, and the newest state.
 final class PortInbox: Sendable {
-    /// Logs that may wait to be asked for.
+    /// Calls that may wait to be asked for.
     private static let waitingMax = 4096
 
     struct News: Sendable {
@@ -88,14 +88,14 @@ final class PortInbox: Sendable {
     /// Queues a request; false if a log has to be refused.
     @discardableResult
     func post(_ post: PortPost) -> Bool {
-        let limit = if case .wantLog = post { Self.waitingMax } else { Int.max }
+        let limit = if case .requestCall = post { Self.waitingMax } else { Int.max }
         return posts.post(post, limit: limit) == nil
     }
 
     func take() -> [PortPost] { posts.take() }
 
-    /// Refuses further requests, and ends the logs among those that wait.
+    /// Refuses further requests, and ends the calls among those that wait.
     func close() {
-        for case .wantLog(_, _, _, let pipe) in posts.close() { pipe.end(.busy) }
+        for case .requestCall(_, _, let pipe) in posts.close() { pipe.end(.busy) }
     }
 }

@@ -27,7 +27,7 @@ extension PortLoop {
             case .confirm(let id):
                 hooks.confirm { [inbox] in inbox.post(.confirmed(id, isLeading: $0)) }
             case .adopt(let id, let status, let node): handOver(id, status, node)
-            case .wantLog(let id, let task, let query): hooks.wantLog(id, task, query)
+            case .requestCall(let id, let request): hooks.requestCall(id, request)
             case .propose(let number, let commands):
                 hooks.propose(commands) { [inbox] isApplied in
                     inbox.post(.proposed(number, isApplied: isApplied))
@@ -36,12 +36,12 @@ extension PortLoop {
             case .registered(let node, let address): hooks.registered(node, address)
             case .lost(let node): hooks.lost(node)
             case .left(let node): hooks.left(node)
-            case .log(let id, let frame):
+            case .answer(let id, let frame):
                 if arrived == nil { arrived = (id, []) }
                 arrived?.frames.append(frame)
-            case .endLog(let id, let failure):
+            case .endCall(let id, let failure):
                 deliver()
-                logs.removeValue(forKey: id)?.pipe.end(failure)
+                calls.removeValue(forKey: id)?.pipe.end(failure)
             }
         }
     }
@@ -89,8 +89,10 @@ extension PortLoop {
 
     /// Gives the frames of a call to its reader, and stops the node while that one is slow.
     mutating func deliver() {
-        guard let (id, frames) = arrived.take(), logs[id]?.pipe.add(frames) == false else { return }
-        logs[id]?.link = speaker
+        guard let (id, frames) = arrived.take(), calls[id]?.pipe.add(frames) == false else {
+            return
+        }
+        calls[id]?.link = speaker
         speaker?.stream.isPaused = true
     }
 }
@@ -119,7 +121,7 @@ extension NodeMessage {
     /// Whether only managers may send it.
     var isOfManagers: Bool {
         switch self {
-        case .enlist, .consensus, .wantLog: true
+        case .enlist, .consensus, .requestCall: true
         default: false
         }
     }

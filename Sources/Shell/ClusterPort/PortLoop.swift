@@ -19,12 +19,12 @@ struct PortLoop: ~Copyable {
     let counters: PortCounters
     var dispatch: Dispatch
     var table = PortLinkTable()
-    /// The readers of logs, and the connections on which nodes send them.
-    var logs: [LogID: (pipe: CallPipe, link: PortLink?)] = [:]
+    /// The readers of calls, and the connections on which nodes send them.
+    var calls: [CallID: (pipe: CallPipe, link: PortLink?)] = [:]
     /// The connection whose message the engine handles.
     private(set) var speaker: PortLink?
     /// What one read has brought for a call; its reader wakes once for all of it.
-    var arrived: (call: LogID, frames: [LogFrame])?
+    var arrived: (call: CallID, frames: [CallFrame])?
     /// Connections with frames to send in this turn.
     var queued: [PortLink] = []
     private var scratch = StreamScratch()
@@ -65,7 +65,7 @@ struct PortLoop: ~Copyable {
             expire()
         }
         inbox.close()
-        for (pipe, _) in logs.values { pipe.end(.busy) }
+        for (pipe, _) in calls.values { pipe.end(.busy) }
     }
 
     private func wait(into events: inout [Poller.Event]) {
@@ -102,14 +102,14 @@ struct PortLoop: ~Copyable {
             case .signed(let id, let result):
                 signed(result, on: id)
                 execute()
-            case .wantLog(let id, let task, let query, let pipe):
-                logs[id] = (pipe, nil)
-                handle(.wantLog(id, task, query))
+            case .requestCall(let id, let request, let pipe):
+                calls[id] = (pipe, nil)
+                handle(.requestCall(id, request))
             case .input(let id, let bytes): handle(.input(id, bytes))
-            case .dropLog(let id):
-                logs[id] = nil
-                handle(.dropLog(id))
-            case .resumeLog(let id): if let link = logs[id]?.link { resume(link) }
+            case .dropCall(let id):
+                calls[id] = nil
+                handle(.dropCall(id))
+            case .resumeCall(let id): if let link = calls[id]?.link { resume(link) }
             case .replace(let new): context = new
             case .stop: isStopped = true
             }

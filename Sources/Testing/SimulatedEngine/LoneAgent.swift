@@ -22,7 +22,7 @@ package final class LoneAgent: Sendable {
     package var status: Agent.Status { agent.status }
     package var engine: EngineClient? { agent.engine }
 
-    package func log(of task: SwarmTask, _ query: LogQuery) async throws(EngineFault) -> TaskLog {
+    package func log(of task: SwarmTask, _ query: LogOptions) async throws(EngineFault) -> TaskLog {
         try await agent.log(of: task, query)
     }
 

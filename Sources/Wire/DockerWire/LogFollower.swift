@@ -51,8 +51,8 @@ package struct LogFollower: Sendable {
     }
 
     /// What to ask the task's node for.
-    package var query: LogQuery {
-        var query = LogQuery()
+    package var query: LogOptions {
+        var query = LogOptions()
         (query.hasOutput, query.hasErrors) = (request.hasOutput, request.hasErrors)
         (query.follows, query.hasTimes) = (request.follows, hasTimes)
         let resumed = positions.map(\.time).max().map { max($0, 0) - Self.overlapNanoseconds }
@@ -69,7 +69,7 @@ package struct LogFollower: Sendable {
     // MARK: Lines
 
     /// The client's bytes for what has arrived.
-    package mutating func take(_ frames: [LogFrame]) -> [UInt8] {
+    package mutating func take(_ frames: [CallFrame]) -> [UInt8] {
         var bytes: [UInt8] = []
         for frame in frames {
             if !request.hasTerminal {

@@ -1,5 +1,5 @@
 import Base
-import ClusterWire
+@testable import ClusterWire
 import Foundation
 import SwarmCore
 import Testing
@@ -108,7 +108,7 @@ struct SessionFrameTests {
             try read(DispatchMessage.beat.frame) as NodeMessage?
         }
         #expect(throws: WireFault.self) { try read([0xff, 0xff, 0xff, 0xff, 6]) as NodeMessage? }
-        let long = NodeMessage.logFrame(LogFrame(.output, [UInt8](repeating: 1, count: 100_000)))
+        let long = NodeMessage.callFrame(CallFrame(.output, [UInt8](repeating: 1, count: 100_000)))
         #expect(try read(long.frame) == long)
         #expect(throws: WireFault.tooMany(limit: 32 << 10, offset: 0)) {
             try read(long.frame, isPeerKnown: false) as NodeMessage?
@@ -161,13 +161,36 @@ struct SessionFrameTests {
         let frames = text.split(separator: "\n").map { FormatFixture.bytes(ofHex: $0) }
         #expect(frames.count >= node.count + manager.count)
         for frame in frames {
-            if frame[4] < 64 {
+            if [15, 73].contains(frame[4]) {
+                // These have the fields of several calls at once; `calls` checks each real one.
+                let body = Array(frame[5...])
+                #expect(try CallRecord(wireBytes: body).wireBytes == body)
+            } else if frame[4] < 64 {
                 #expect(try read(frame).map { (message: NodeMessage) in message.frame } == frame)
             } else {
                 #expect(
                     try read(frame).map { (message: DispatchMessage) in message.frame } == frame
                 )
             }
+        }
+    }
+
+    @Test("each call has the frames that 0.1.0 sends")
+    func calls() throws {
+        let (task, node) = (try #require(TaskID("task")), try #require(NodeID("node1")))
+        var requests = CallRequest.Topic.allCases.map { CallRequest.node(node, $0) }
+        requests.insert(.log(task, SessionSamples.query()), at: 0)
+        requests.insert(.container(task), at: 2)
+        let frames = try FormatFixture.text("../call-frames.txt").split(separator: "\n").map(
+            FormatFixture.bytes
+        )
+        try #require(frames.count == 2 * requests.count)
+        for (place, request) in requests.enumerated() {
+            let id = CallID(high: 1, low: 2)
+            let up = NodeMessage.requestCall(id, request)
+            let down = DispatchMessage.answerCall(id, request, to: "10.0.0.2:2377")
+            #expect([up.frame, down.frame] == [frames[2 * place], frames[2 * place + 1]])
+            #expect(try read(up.frame) == up && read(down.frame) == down)
         }
     }
 

@@ -26,11 +26,12 @@ enum SessionSamples {
             .describe(CalendarStory.description),
             .report(.max, [TaskStatusReport(task: task, status: status)]), .beat, .leave,
             .attach([AttachmentRequest(task: task, container: "c", network: "n", address: "a")]),
-            .openLog(LogID(high: .max, low: 1)), .logFrame(LogFrame(.system, [1, 2, 3])),
-            .endLog("the container is gone"),
+            .openCall(CallID(high: .max, low: 1)), .callFrame(CallFrame(.system, [1, 2, 3])),
+            .endCall("the container is gone"),
             .enlist(ManagerStatus(raftID: RaftID(0), address: "10.0.0.2:2377")),
             .consensus(ManagerStatus(raftID: RaftID(.max), address: "10.0.0.2:2377")),
-            .wantLog(LogID(high: 1, low: 2), task, query()), .drain(task), .confirm(task),
+            .requestCall(CallID(high: 1, low: 2), .log(task, query())), .drain(task),
+            .confirm(task),
         ]
     }
 
@@ -57,8 +58,8 @@ enum SessionSamples {
             .root(Array("root".utf8)), .joined(grant), .renewed(Array("certificate".utf8)),
             .refused(SessionRefusal(.removed, "the node was removed")), .welcome(welcome),
             .assign(try change()), .reported(.max), .beat,
-            .sendLog(LogID(high: 1, low: .max), task, query(), to: ""),
-            .sendLog(LogID(high: 1, low: 2), task, query(), to: "10.0.0.2:2377"),
+            .answerCall(CallID(high: 1, low: .max), .log(task, query()), to: ""),
+            .answerCall(CallID(high: 1, low: 2), .log(task, query()), to: "10.0.0.2:2377"),
             .refused(SessionRefusal(.elsewhere, "another leads", leader: "10.0.0.2:2377")),
             .enlisted(RaftID(.max), ClusterIdentity(high: .max, low: 1, epoch: .max)),
             .renewCertificate, .input([1]), .drained(task, isConfirmed: true),
@@ -66,14 +67,13 @@ enum SessionSamples {
         ]
     }
 
-    private static func query() -> LogQuery {
-        var query = LogQuery()
+    static func query() -> LogOptions {
+        var query = LogOptions()
         query.follows = true
         query.hasTimes = true
         query.since = "1.5"
         query.until = "2.5"
         query.tail = "10"
-        (query.purpose, query.node) = (.examination, NodeID("node1"))
         return query
     }
 

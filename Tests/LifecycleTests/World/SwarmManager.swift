@@ -182,7 +182,7 @@ extension SwarmWorld {
                 manager.leader?.handle(.registered(node, address: address), at: now)
             case .lost(let node): manager.leader?.handle(.lost(node), at: now)
             case .left(let node): manager.leader?.handle(.left(node), at: now)
-            case .log, .endLog, .wantLog: break
+            case .answer, .endCall, .requestCall: break
             }
         }
         if manager.leader?.needsKeyBytes == true {

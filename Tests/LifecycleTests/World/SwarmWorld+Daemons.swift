@@ -179,7 +179,7 @@ extension SwarmWorld {
         case .renew: post(.session(.requested(newRequest(place))), to: place, after: 0)
         case .renewed(let text):
             keep(text, daemon, place)
-        case .isolated, .sendLog, .trouble, .leaving, .drained: break
+        case .isolated, .answerCall, .trouble, .leaving, .drained: break
         }
     }
 

@@ -281,12 +281,12 @@ struct NodeSessionTests {
     func log() throws {
         let task = try #require(TaskID("task"))
         var node = SessionDriver()
-        node.say(.wantLog(LogID(high: 1, low: 2), task, LogQuery()))
+        node.say(.requestCall(CallID(high: 1, low: 2), .log(task, LogOptions())))
         _ = node.take()
         node.open()
-        #expect(node.take() == ["hello ", "welcome", "wantLog 1"])
-        node.say(.wantLog(LogID(high: 2, low: 2), task, LogQuery()))
-        #expect(node.take() == ["wantLog 2"])
+        #expect(node.take() == ["hello ", "welcome", "requestCall 1"])
+        node.say(.requestCall(CallID(high: 2, low: 2), .log(task, LogOptions())))
+        #expect(node.take() == ["requestCall 2"])
     }
 
     @Test("a removed node says so and tries no more")

@@ -176,8 +176,8 @@ extension Reception {
     var logLines: [String] {
         orders.compactMap { order in
             switch order {
-            case .log(_, let frame): String(decoding: frame.text, as: UTF8.self)
-            case .endLog(_, let failure): "end: \(failure?.description ?? "")"
+            case .answer(_, let frame): String(decoding: frame.text, as: UTF8.self)
+            case .endCall(_, let failure): "end: \(failure?.description ?? "")"
             default: nil
             }
         }

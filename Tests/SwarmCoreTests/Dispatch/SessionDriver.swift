@@ -71,7 +71,7 @@ struct SessionDriver: ~Copyable {
         case .renew(let keepsKey): keepsKey ? "renew with the old key" : "renew"
         case .renewed(let certificate): "renewed \(certificate)"
         case .removed(let reason): "removed \(reason)"
-        case .sendLog: "sendLog"
+        case .answerCall: "answerCall"
         case .leaving: "leaving"
         case .drained(_, let isConfirmed): "drained \(isConfirmed)"
         case .trouble(let reason): "trouble \(reason ?? "is over")"
@@ -86,7 +86,7 @@ struct SessionDriver: ~Copyable {
         case .beat: "beat"
         case .leave: "leave"
         case .renew(let request): "renew \(request)"
-        case .wantLog(let id, _, _): "wantLog \(id.high)"
+        case .requestCall(let id, _): "requestCall \(id.high)"
         default: "\(message)"
         }
     }

@@ -24,11 +24,11 @@ struct WaitingCallTests {
         }
 
         mutating func call(_ number: UInt64, onLeader: Bool = true) throws {
-            let id = LogID(high: number, low: 0)
+            let id = CallID(high: number, low: 0)
             leader.dispatch.handle(
                 onLeader
-                    ? .wantLog(id, task, LogQuery())
-                    : .received(reader, .wantLog(id, task, LogQuery())),
+                    ? .requestCall(id, .log(task, LogOptions()))
+                    : .received(reader, .requestCall(id, .log(task, LogOptions()))),
                 at: leader.now
             )
             try leader.settle()
@@ -38,7 +38,7 @@ struct WaitingCallTests {
         mutating func connect() throws -> [String] {
             let link = try leader.begin(node)
             return (leader.sent[link] ?? []).drop { $0.assignment == nil }.compactMap {
-                if case .sendLog(let id, _, _, let to) = $0 { "\(id.high) \(to)" } else { nil }
+                if case .answerCall(let id, _, let to) = $0 { "\(id.high) \(to)" } else { nil }
             }
         }
     }
@@ -53,7 +53,7 @@ struct WaitingCallTests {
             try swarm.call(number, onLeader: onLeader)
             let now = swarm.leader.now
             if onLeader, dice.below(3) == 0 {
-                swarm.leader.dispatch.handle(.dropLog(LogID(high: number, low: 0)), at: now)
+                swarm.leader.dispatch.handle(.dropCall(CallID(high: number, low: 0)), at: now)
             } else {
                 wanted.append(
                     (
@@ -104,7 +104,7 @@ struct WaitingCallTests {
         _ = try swarm.leader.cluster.makeNode("b")
         try swarm.leader.settle()
         let asked = swarm.leader.orders.compactMap { order -> UInt64? in
-            if case .wantLog(let id, _, _) = order { id.high } else { nil }
+            if case .requestCall(let id, _) = order { id.high } else { nil }
         }
         #expect(asked == [1])
     }

@@ -11,7 +11,7 @@ extension Dispatch {
             return put(.send(id, .root(cluster.rootCA.certificate)))
         }
         if case .consensus(let status) = message { return meet(status, on: id) }
-        guard isLeading || message.isOfLog else { return sendOn(id) }
+        guard isLeading || message.isOfCall else { return sendOn(id) }
         if case .join(let request) = message { return join(request, on: id) }
         guard let peer = link.peer else {
             return refuse(id, .invalid, "the node has no certificate of this swarm; join it first")
@@ -27,10 +27,10 @@ extension Dispatch {
         case (.hello(let hello), .other), (.hello(let hello), .session):
             greet(hello, on: id, peer.node)
         case (.enlist(let offer), .other): enlist(offer, of: peer, on: id)
-        case (.openLog(let log), .other): openLog(log, on: id, peer.node)
-        case (.logFrame(let frame), .log(let log)): put(.log(log, frame))
-        case (.endLog(let reason), .log(let log)):
-            endLog(log, reason.isEmpty ? nil : .refused(reason))
+        case (.openCall(let call), .other): openCall(call, on: id, peer.node)
+        case (.callFrame(let frame), .call(let call)): put(.answer(call, frame))
+        case (.endCall(let reason), .call(let call)):
+            endCall(call, reason.isEmpty ? nil : .refused(reason))
             close(id, "")
         case (.drain(let task), .session): drain(task, of: peer.node, on: id, at: now)
         case (_, .session):
@@ -57,8 +57,8 @@ extension Dispatch {
         case .describe(let description): describe(node, description, on: id)
         case .attach(let wanted): attach(wanted, of: node, on: id)
         case .report(let number, let reports): take(reports, number, from: node, on: id)
-        case .wantLog(let log, let task, let query):
-            passOn(log, task, query, to: node, on: id, at: now)
+        case .requestCall(let call, let request):
+            passOn(call, request, to: node, on: id, at: now)
         case .confirm(let task): confirmDrain(of: task, by: node)
         case .leave:
             put(.left(node))
@@ -248,10 +248,10 @@ extension Dispatch {
 }
 
 extension NodeMessage {
-    /// Whether it belongs to a log, which also a manager reads that does not lead.
-    fileprivate var isOfLog: Bool {
+    /// Whether it belongs to a call, which any manager may make.
+    fileprivate var isOfCall: Bool {
         switch self {
-        case .openLog, .logFrame, .endLog: true
+        case .openCall, .callFrame, .endCall: true
         default: false
         }
     }

@@ -53,12 +53,12 @@ extension Dispatch {
         /// The result of `propose`, after the state with its effects; false if nothing is known of
         /// the commands.
         case proposed(UInt64, isApplied: Bool)
-        /// A user wants the log of a task on another node.
-        case wantLog(LogID, TaskID, LogQuery)
+        /// This manager calls a node.
+        case requestCall(CallID, CallRequest)
         /// Bytes for the node of a call, once that has sent something.
-        case input(LogID, [UInt8])
-        /// Nobody reads the log any more.
-        case dropLog(LogID)
+        case input(CallID, [UInt8])
+        /// The caller has ended the call.
+        case dropCall(CallID)
     }
 
     package enum Output: Sendable {
@@ -74,8 +74,8 @@ extension Dispatch {
         case confirm(LinkID)
         /// Give the connection to the managers' log, whose messages come on it from now on.
         case adopt(LinkID, ManagerStatus, NodeID)
-        /// Ask the leader for a log, on this node's own session.
-        case wantLog(LogID, TaskID, LogQuery)
+        /// Ask the leader to pass a call on, on this node's own session.
+        case requestCall(CallID, CallRequest)
         /// Propose commands to the cluster's log, in one entry or several.
         case propose(UInt64, [Command])
         /// Tell the leader's work about a node.
@@ -83,10 +83,10 @@ extension Dispatch {
         case registered(NodeID, address: String)
         case lost(NodeID)
         case left(NodeID)
-        /// A part of a log; the driver stops reading the connection while its reader is slow.
-        case log(LogID, LogFrame)
-        /// The log ended; the failure is nil if there is no more.
-        case endLog(LogID, CallFailure?)
+        /// A part of an answer; the driver stops reading the connection while its reader is slow.
+        case answer(CallID, CallFrame)
+        /// The call ended; the failure is nil if there is no more.
+        case endCall(CallID, CallFailure?)
     }
 
     package enum WakeReason: Hashable, Sendable {
@@ -98,9 +98,9 @@ extension Dispatch {
     enum Rules {
         /// The shortest time in milliseconds between two changes of a node's assignment.
         static let gatherMilliseconds: UInt64 = 20
-        /// The time in milliseconds for a connection to become a session or a log.
+        /// The time in milliseconds for a connection to become a session or a call.
         static let greetingMilliseconds: UInt64 = 10_000
-        /// Connections of all nodes without a certificate that are neither a session nor a log.
+        /// Connections of all nodes without a certificate that are neither a session nor a call.
         static let strangersMax = 1_000
         /// The same for each node with a certificate.
         static let idleLinksMax = 64
@@ -141,7 +141,7 @@ extension Dispatch {
             /// Not known yet, or a certificate.
             case other
             case session
-            case log(LogID)
+            case call(CallID)
         }
 
         /// What the driver works on for it.
@@ -169,10 +169,10 @@ extension Dispatch {
         var limit: Moment
     }
 
-    /// Logs and other calls to nodes.
+    /// Calls to nodes.
     struct Calls {
-        /// Those that this manager reads.
-        var own: [LogID: LogRequest] = [:]
+        /// Those of this manager.
+        var own: [CallID: OwnCall] = [:]
         var waiting = WaitingCalls()
 
         /// When the first one without a connection is given up.
@@ -182,9 +182,9 @@ extension Dispatch {
         }
     }
 
-    struct LogRequest {
+    struct OwnCall {
         let node: NodeID
-        /// Nil until the node opens a connection for the log.
+        /// Nil until the node opens a connection for the call.
         var link: LinkID?
         let limit: Moment
     }

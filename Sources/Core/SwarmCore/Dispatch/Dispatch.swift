@@ -19,7 +19,7 @@ package struct Dispatch: ~Copyable, Engine {
     private var news = News()
     var links: [LinkID: Link] = [:]
     private var sessions: [NodeID: LinkID] = [:]
-    /// Connections that are neither a session nor a log; nil is for nodes without a certificate.
+    /// Connections that are neither a session nor a call; nil is for nodes without a certificate.
     private var idleLinks: [NodeID?: Int] = [:]
     /// When each node opened its latest sessions.
     private var hellos: [NodeID: [Moment]] = [:]
@@ -55,10 +55,10 @@ package struct Dispatch: ~Copyable, Engine {
         case .confirmed(let id, let isLeading): confirm(id, isLeading: isLeading, at: now)
         case .proposed(let number, let isApplied):
             for item in queue.settle(number, isApplied: isApplied, at: now) { answer(item) }
-        case .wantLog(let id, let task, let query): want(id, task, query, at: now)
+        case .requestCall(let id, let request): want(id, request, at: now)
         case .input(let id, let bytes):
             if let link = calls.own[id]?.link { put(.send(link, .input(bytes))) }
-        case .dropLog(let id):
+        case .dropCall(let id):
             if let link = calls.own.removeValue(forKey: id)?.link { close(link, "") }
         }
         settle(at: now)
@@ -215,8 +215,8 @@ package struct Dispatch: ~Copyable, Engine {
     private mutating func stepDown() {
         isLeading = false
         for id in links.keys.sorted() {
-            // This manager reads its logs on, whichever one leads.
-            if case .log? = links[id]?.use { continue }
+            // This manager's calls go on, whichever one leads.
+            if case .call? = links[id]?.use { continue }
             sendOn(id)
         }
         handOverWaitingCalls()
@@ -254,7 +254,7 @@ package struct Dispatch: ~Copyable, Engine {
         idleLinks[link.peer?.node] = count == 0 ? nil : count
     }
 
-    /// `reason`: for the reader of the connection's log.
+    /// `reason`: for the reader of the connection's call.
     mutating func close(_ id: LinkID, _ reason: String) {
         if links[id] == nil { return }
         put(.close(id))
@@ -269,7 +269,7 @@ package struct Dispatch: ~Copyable, Engine {
             guard let node = link.peer?.node, sessions[node] == id else { return }
             sessions[node] = nil
             put(.lost(node))
-        case .log(let log): endLog(log, .lost(reason))
+        case .call(let call): endCall(call, .lost(reason))
         }
     }
 
@@ -304,7 +304,7 @@ package struct Dispatch: ~Copyable, Engine {
         refuse(all: node, .removed, Self.removal)
     }
 
-    /// Closes connections and ends logs whose time is over.
+    /// Closes connections and ends calls whose time is over.
     private mutating func look(at now: Moment) {
         for id in links.keys.sorted() {
             guard let link = links[id], link.limit <= now else { continue }
@@ -316,8 +316,8 @@ package struct Dispatch: ~Copyable, Engine {
             }
         }
         for id in calls.own.keys.sorted() {
-            guard let log = calls.own[id], log.link == nil, log.limit <= now else { continue }
-            endLog(id, .noAnswer)
+            guard let call = calls.own[id], call.link == nil, call.limit <= now else { continue }
+            endCall(id, .noAnswer)
         }
         calls.waiting.expire(at: now)
         hellos = hellos.filter { _, times in

@@ -24,8 +24,8 @@ extension NodeSession {
         case clockSet(by: Duration)
         /// A certificate request, as `renew` asked for.
         case requested([UInt8])
-        /// Ask the leader for the log of a task, which another manager than the leader wants.
-        case wantLog(LogID, TaskID, LogQuery)
+        /// Ask the leader to pass on a call of this node's manager.
+        case requestCall(CallID, CallRequest)
         /// A task waits for `drained` before it stops.
         case drain(TaskID)
         /// This node sends no new connections to a task that is `leaving`.
@@ -55,8 +55,8 @@ extension NodeSession {
         case renewed([UInt8])
         /// The node is no member any more; the text says why.
         case removed(String)
-        /// Send the log of a task on a connection of its own.
-        case sendLog(LogID, TaskID, LogQuery, to: String)
+        /// Answer a call on a connection of its own.
+        case answerCall(CallID, CallRequest, to: String)
         /// Pass in `confirm` once this node sends no new connections to the task.
         case leaving(LeavingTask)
         /// No node is left to wait for; `isConfirmed` is false if some could not be asked.
@@ -82,8 +82,8 @@ extension NodeSession {
         ///
         /// Two managers may each name the other for a moment.
         static let hopsMax = 2
-        /// Logs that wait for a session.
-        static let logsMax = 1_000
+        /// Calls that wait for a session.
+        static let callsMax = 1_000
         /// The time in milliseconds from one attempt to the next while no manager can be reached.
         ///
         /// When the network is back, a node has to stop within a second what was replaced. An

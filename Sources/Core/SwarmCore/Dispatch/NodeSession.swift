@@ -42,8 +42,8 @@ package struct NodeSession: ~Copyable, Engine {
     private var search: ManagerSearch
 
     private var facts: Facts
-    /// Logs to ask the leader for.
-    private var logs: [NodeMessage] = []
+    /// Calls to ask the leader for.
+    private var calls: [NodeMessage] = []
     private var report: (number: UInt64, reports: [TaskStatusReport])?
     private var period = NodeWatch.periodDefault
     /// When the node asked what a manager has answered last.
@@ -113,9 +113,9 @@ package struct NodeSession: ~Copyable, Engine {
         case .requested(let request):
             renewal.request = request
             if phase == .open || phase == .greeting { put(.send(.renew(request))) }
-        case .wantLog(let id, let task, let query):
-            logs.append(.wantLog(id, task, query))
-            askForLogs()
+        case .requestCall(let id, let request):
+            calls.append(.requestCall(id, request))
+            requestCalls()
         case .drain(let task):
             forgetDrains(at: now)
             facts.drains.append((task, now))
@@ -272,8 +272,8 @@ package struct NodeSession: ~Copyable, Engine {
             report = nil
             put(.settled(number))
         case .beat: if let asked = beat { prove(asked) }
-        case .sendLog(let id, let task, let query, let manager):
-            put(.sendLog(id, task, query, to: manager))
+        case .answerCall(let id, let request, let manager):
+            put(.answerCall(id, request, to: manager))
         case .renewCertificate:
             renewal.isForRole = true
             renew(at: now)
@@ -304,7 +304,7 @@ package struct NodeSession: ~Copyable, Engine {
         prove(began)
         explain(nil)
         describe()
-        askForLogs()
+        requestCalls()
         if let attachments = facts.attachments { put(.send(.attach(attachments))) }
         if let (number, reports) = report { put(.send(.report(number, reports))) }
         forgetDrains(at: now)
@@ -337,12 +337,12 @@ package struct NodeSession: ~Copyable, Engine {
         put(.send(.describe(description)))
     }
 
-    private mutating func askForLogs() {
+    private mutating func requestCalls() {
         if case .open = phase {
-            for message in logs { put(.send(message)) }
-            logs = []
-        } else if logs.count > Rules.logsMax {
-            logs.removeFirst()
+            for message in calls { put(.send(message)) }
+            calls = []
+        } else if calls.count > Rules.callsMax {
+            calls.removeFirst()
         }
     }
 

@@ -8,8 +8,8 @@ package import Raft
 //               attach -> assign, with the container's task or its refusal
 //     drain:    drain -> drained, after leaving -> confirm on the sessions of other nodes
 //     renewal:  renew -> renewed
-//     logs:     sendLog on the session; the node answers on a connection of its own:
-//               openLog, logFrame..., endLog
+//     calls:     answerCall on the session; the node answers on a connection of its own:
+//               openCall, callFrame..., endCall
 //     managers: enlist -> enlisted, with a manager's certificate; then consensus on each
 //               connection to another manager, which carries other messages afterwards
 //
@@ -34,17 +34,17 @@ package enum NodeMessage: Hashable, Sendable {
     case beat
     /// The node leaves the swarm.
     case leave
-    /// Opens the connection on which the node sends a log.
-    case openLog(LogID)
-    case logFrame(LogFrame)
-    /// The log ended; the text says why, and is empty if there is no more.
-    case endLog(String)
+    /// Opens the connection on which the node answers a call.
+    case openCall(CallID)
+    case callFrame(CallFrame)
+    /// The call ended; the text says why, and is empty if there is no more.
+    case endCall(String)
     /// A node with a manager's certificate asks for a place in the managers' log; `raftID` is 0.
     case enlist(ManagerStatus)
     /// The connection carries messages about the managers' log from now on.
     case consensus(ManagerStatus)
-    /// A manager that does not lead wants the log of a task, which the leader asks its node for.
-    case wantLog(LogID, TaskID, LogQuery)
+    /// A manager that does not lead calls a node, which the leader passes on.
+    case requestCall(CallID, CallRequest)
     /// The node has withdrawn one of its tasks, and waits for `drained` to stop it.
     case drain(TaskID)
     /// The node sends no new connections to a task that is `leaving`.
@@ -64,10 +64,10 @@ package enum DispatchMessage: Hashable, Sendable {
     /// The log holds the report with this number.
     case reported(UInt64)
     case beat
-    /// Asks for the log of one of the node's tasks.
+    /// A manager calls the node.
     ///
-    /// `to`: the manager that reads it, such as `10.0.0.1:2377`; empty for the one that asks.
-    case sendLog(LogID, TaskID, LogQuery, to: String)
+    /// `to`: the manager that calls, such as `10.0.0.1:2377`; empty for the sender.
+    case answerCall(CallID, CallRequest, to: String)
     /// The manager's number in the log, and which log it is.
     case enlisted(RaftID, ClusterIdentity)
     /// The node's role has changed, so the node should renew its certificate.

@@ -1,3 +1,4 @@
+import NodeRuntime
 import Base
 import DockerWire
 import HTTPAPI
@@ -12,9 +13,11 @@ struct LocalAPI: Sendable {
     /// Maximum duration of a watch without a change.
     static let watchSeconds: UInt64 = 55
 
-    let loop: ControlLoop
-    let gossip: GossipControl
-    let swarm: SwarmService<SwarmHost>
+    let swarm: NodeRuntime
+    let machine: LinuxMachine
+
+    private var loop: ControlLoop { machine.environment.loop }
+    private var gossip: GossipControl { machine.environment.gossip }
 
     func answer(_ request: APIRequest) async -> APIResponse {
         let route: WaggleRoute
@@ -36,7 +39,7 @@ struct LocalAPI: Sendable {
                 return .json(report.json, index: report.index)
             case .network(let name, _): return try await network(name)
             case .explain(let name, let type, let sandbox):
-                let search = ResolverSearch(swarm: swarm, host: swarm.host)
+                let search = ResolverSearch(swarm: swarm)
                 let report = try await search.explain(name, type, from: sandbox)
                 return .json(report, index: try await loop.perform { $0.waiters.index })
             default: return try await loop.perform { state in state.answer(route) }
@@ -73,7 +76,7 @@ struct LocalAPI: Sendable {
         guard var details = found else {
             return .failure(404, "\(RegistryError.noNetwork(name ?? .root))")
         }
-        await swarm.describe(&details)
+        await swarm.describe(&details, machine.networks)
         return .json(details.json, index: index)
     }
 

@@ -1,3 +1,4 @@
+import NodeRuntime
 import Base
 import DataPlane
 import HTTPAPI
@@ -6,9 +7,9 @@ import Overlay
 import SwarmCore
 import Waiting
 
-extension SwarmService<SwarmHost> {
+extension NodeRuntime {
     /// Adds what the swarm and the kernel know of a network.
-    func describe(_ details: inout NetworkDetails) async {
+    func describe(_ details: inout NetworkDetails, _ networks: MemberNetworks?) async {
         guard let plane = networks?.plane, let text = details.id, let id = OverlayID(text) else {
             return
         }

@@ -1,3 +1,4 @@
+import NodeRuntime
 import Base
 import DockerWire
 import HTTPAPI
@@ -11,11 +12,11 @@ import Waiting
 struct SwarmRoutes: Sendable {
     private static let prefix = WaggleRoute.prefix + ["swarm"]
 
-    let swarm: SwarmService<SwarmHost>
+    let swarm: NodeRuntime
     let access: EngineAccess
     private let plans: Plans
 
-    init(swarm: SwarmService<SwarmHost>, access: EngineAccess) {
+    init(swarm: NodeRuntime, access: EngineAccess) {
         (self.swarm, self.access, plans) = (swarm, access, Plans(swarm: swarm))
     }
 
@@ -50,7 +51,7 @@ struct SwarmRoutes: Sendable {
 
     private func respond(_ request: APIRequest, _ input: APIInput) async throws -> APIResponse {
         let (parameter, search) = (
-            request.parameter, ResolverSearch(swarm: swarm, host: swarm.host)
+            request.parameter, ResolverSearch(swarm: swarm)
         )
         switch (
             request.path.dropFirst(Self.prefix.count).joined(separator: "/"), request.method
@@ -73,7 +74,7 @@ struct SwarmRoutes: Sendable {
             try await swarm.driver.run(.reconnect(manager))
             return .done
         case ("doctor", "GET"):
-            return .json(await SwarmDoctor(swarm: swarm, host: swarm.host).report())
+            return .json(await SwarmDoctor(swarm: swarm).report())
         case ("overview", "GET"):
             let page = ServiceRoutes(swarm: swarm)
             return .json(
@@ -93,7 +94,7 @@ struct SwarmRoutes: Sendable {
             )
             return APIResponse(status: 200, contentType: "application/dns-message", body: reply)
         case ("zone", "GET"):
-            let zone = swarm.environment.zone
+            let zone = swarm.zone
             return .json(try zone.explanation(of: parameter("name"), type: parameter("type")))
         case ("jobs", "GET"): return .json(try await ServiceRoutes(swarm: swarm).jobs())
         case ("jobs/run", "POST"):

@@ -1,3 +1,4 @@
+import NodeRuntime
 import Base
 import Configuration
 import Gossip

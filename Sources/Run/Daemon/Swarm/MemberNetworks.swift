@@ -1,3 +1,5 @@
+import Routes
+import NodeRuntime
 import Tasks
 import Agent
 import Base
@@ -10,13 +12,12 @@ import Names
 import Node
 import NodeStore
 import Overlay
-import Routes
 import SwarmCore
 import Synchronization
 import Waiting
 
 /// Carries out the jobs of `NetworkUpkeep` with the data plane and gossip, and passes on their news.
-final class MemberNetworks: NodeNetworks {
+final class MemberNetworks: Sendable {
     /// How long a new gateway bridge waits for an engine that starts with the machine.
     private static let engineTimeout = Duration.seconds(60)
 
@@ -24,28 +25,26 @@ final class MemberNetworks: NodeNetworks {
     let paths: PathMonitor
     private let encryption: NodeEncryption
     private let node: RunningNode
-    private let around: SwarmHost.Surroundings
+    private let environment: LinuxMachine.Environment
     /// The data plane's restorations that were logged.
     private let restorations = Atomic(0)
     private let missing = Mutex<MachineFeatures.Missing?>(nil)
     private let published = Mutex<[IPAddress]>([])
     private let knownClashes = Mutex<(all: [OverlayProblem], until: Moment)>(([], .zero))
 
-    init(_ node: RunningNode, _ around: SwarmHost.Surroundings) {
+    init(_ node: RunningNode, _ environment: LinuxMachine.Environment) {
         self.node = node
-        self.around = around
+        self.environment = environment
         defer { readPublishedAddresses() }
-        tasks = TaskInterfaces(node, around)
-        paths = PathMonitor(tasks.plane, node.orders, around.logger)
-        encryption = NodeEncryption(around.folder, tasks.plane)
+        tasks = TaskInterfaces(node, environment)
+        paths = PathMonitor(tasks.plane, node.orders, environment.logger)
+        encryption = NodeEncryption(environment.folder, tasks.plane)
     }
 
     var plane: DataPlane { tasks.plane }
-    var taskNetworks: any TaskNetworks { tasks }
-    var problem: String? { tasks.problem }
     var standalone: StandaloneContainers { tasks.standalone }
     var missingFeature: MachineFeatures.Missing? { missing.withLock { $0 } }
-    private var logger: Logger { around.logger }
+    private var logger: Logger { environment.logger }
     /// It differs from those of other nodes, and stays when the node's address changes.
     private var meshKey: String { "mesh.\(node.id)" }
 
@@ -54,9 +53,9 @@ final class MemberNetworks: NodeNetworks {
         description.dataPathAddress = node.member?.tunnel.map { "\($0)" }
         description.networkProblem = missingFeature.map { ($0.isOnlyMesh, $0.reason) }
         description.publishedAddresses = published.withLock { $0 }
-        description.zone = around.external.value.map { ("\($0.zone)", $0.listen?.port ?? 53) }
-        description.zoneAddress = around.external.value?.listen?.address
-        description.devices = around.devices.offered
+        description.zone = environment.external.value.map { ("\($0.zone)", $0.listen?.port ?? 53) }
+        description.zoneAddress = environment.external.value?.listen?.address
+        description.devices = environment.settings.tasks.devices.offered
         description.brokenPaths = Set(paths.broken.keys.map(\.node)).sorted().map { "\($0)" }
     }
 
@@ -76,8 +75,6 @@ final class MemberNetworks: NodeNetworks {
         return all
     }
 
-    func release() async { await standalone.leaveSwarm() }
-
     // MARK: News
 
     func run() async {
@@ -90,17 +87,17 @@ final class MemberNetworks: NodeNetworks {
         await withDiscardingTaskGroup { [self] group in
             for await state in tasks.readiness.values() where state.isReady { break }
             group.addTask { await self.paths.run() }
-            group.addTask { [node, around] in
+            group.addTask { [node, environment] in
                 await ManagerProbes.run(node.orders, node.calls) { closed in
-                    around.gossip.announce { $0.closedManagers = closed }
+                    environment.gossip.announce { $0.closedManagers = closed }
                 }
             }
-            group.addTask { [around, plane] in
+            group.addTask { [environment, plane] in
                 for await ports in plane.servedPorts {
-                    around.gossip.announce { $0.ports = PortNote(ports) }
+                    environment.gossip.announce { $0.ports = PortNote(ports) }
                 }
             }
-            group.addTask { for await _ in self.around.overlay.values() { post(.reloaded) } }
+            group.addTask { for await _ in self.environment.overlay.values() { post(.reloaded) } }
             do throws(OverlayProblem) {
                 try plane.watchContainers()
                 let changes = try plane.hostChanges()
@@ -121,9 +118,9 @@ final class MemberNetworks: NodeNetworks {
     func perform(_ job: NetworkUpkeep.Job) async throws -> [OverlayProblem]? {
         defer { logRestorations() }
         switch job {
-        case .gossip(let wanted): try await around.gossip.enter(wanted)
-        case .isolate(let isIsolated): try await around.gossip.isolate(isIsolated)
-        case .leaveGossip: await around.gossip.leave()
+        case .gossip(let wanted): try await environment.gossip.enter(wanted)
+        case .isolate(let isIsolated): try await environment.gossip.isolate(isIsolated)
+        case .leaveGossip: await environment.gossip.leave()
         case .prepare: try await prepare()
         case .steer(let backends): await plane.steer(gone: backends.gone, backends.write)
         case .update(let plan):
@@ -150,7 +147,7 @@ final class MemberNetworks: NodeNetworks {
     private func readPublishedAddresses() {
         guard let all = try? NetworkInterfaces.addresses() else { return }
         let own = OwnAddress.outer(all, first: node.member?.host)
-        let blocks = around.overlay.value.publish
+        let blocks = environment.overlay.value.publish
         published.withLock {
             $0 = own.filter { address in blocks.contains { $0.contains(address) } }
         }
@@ -200,7 +197,7 @@ final class MemberNetworks: NodeNetworks {
 
     /// Lets published ports answer on this node.
     private func join(_ mesh: RoutingMesh?) async throws {
-        let (addresses, tables) = (around.overlay.value.publish, plane.tables)
+        let (addresses, tables) = (environment.overlay.value.publish, plane.tables)
         if mesh == tables.mesh, addresses == tables.publishedAt { return }
         readPublishedAddresses()
         _ = await plane.setMesh(mesh, publishedAt: addresses)
@@ -212,7 +209,7 @@ final class MemberNetworks: NodeNetworks {
 
     /// Tells the data plane whether a machine that is no router may become one.
     private func limitForwarding() async {
-        let isLimited = around.overlay.value.limitsForwarding
+        let isLimited = environment.overlay.value.limitsForwarding
         if isLimited == plane.tables.limitsForwarding { return }
         _ = await plane.change { $0.limitsForwarding = isLimited }
     }
@@ -237,7 +234,7 @@ final class MemberNetworks: NodeNetworks {
         async let trial: Void = tryFeatures()
         do {
             let hasRebooted = try await !plane.hasGateway()
-            if hasRebooted { around.gossip.announce { $0.ports = .booting } }
+            if hasRebooted { environment.gossip.announce { $0.ports = .booting } }
             try await makeGateway(besides: orders.swarm?.addressPools ?? [], isNew: hasRebooted)
             tasks.readiness.change { $0.isAdopting = true }
             try await adopt(node.orders.value, hasRebooted: hasRebooted)
@@ -251,18 +248,18 @@ final class MemberNetworks: NodeNetworks {
 
     /// After a restart of the machine, the engine's bridges may not have their routes yet.
     private func makeGateway(besides pools: [CIDR], isNew: Bool) async throws {
-        let former = around.folder.gatewaySubnet
+        let former = environment.folder.gatewaySubnet
         var choice = GatewayChoice()
         if isNew {
             // Without a stored subnet, it is worth waiting for an engine that has no socket yet.
-            choice = await around.engine.gatewayChoice(
+            choice = await environment.engine.gatewayChoice(
                 within: Self.engineTimeout,
                 waitsForSocket: former == nil
             )
             try Task.checkCancellation()
         }
         (choice.former, choice.swarmPools) = (former, pools)
-        choice.configured = around.overlay.value.gatewaySubnet
+        choice.configured = environment.overlay.value.gatewaySubnet
         let subnet = try await plane.makeGateway(choice).address.subnet
         if subnet == former { return }
         if let former, choice.configured == nil {
@@ -273,10 +270,10 @@ final class MemberNetworks: NodeNetworks {
 
     private func storeGatewaySubnet() {
         guard let subnet = plane.tables.gateway?.address.subnet,
-            subnet != around.folder.gatewaySubnet
+            subnet != environment.folder.gatewaySubnet
         else { return }
         do {
-            try around.folder.write(gatewaySubnet: subnet)
+            try environment.folder.write(gatewaySubnet: subnet)
         } catch {
             logger.warning(
                 "cannot store the gateway bridge's subnet",
@@ -299,12 +296,12 @@ final class MemberNetworks: NodeNetworks {
             networks += plan.networks.filter { new in !networks.contains { $0.id == new.id } }
         }
         // The node may have run before in this process, with other containers.
-        try await around.gossip.keepOwnPeers(of: containers.map { "\($0.id)" } + [meshKey])
+        try await environment.gossip.keepOwnPeers(of: containers.map { "\($0.id)" } + [meshKey])
         try await join(assignment.routingMesh)
         let mesh = hasRebooted ? nil : assignment.routingMesh?.network
         let kept = (networks + [mesh].compactMap { $0 }).map { "\($0.id)" }
         // The readers outlive the node, and must not keep its connection to the engine.
-        try await around.loop.perform { [post = node.post] state in
+        try await environment.loop.perform { [post = node.post] state in
             var known: (records: Peers, peers: [OverlayID: [OverlayPeer]]) = ([:], [:])
             state.followBackends(kept: kept) {
                 post(.network(.heard($0)))

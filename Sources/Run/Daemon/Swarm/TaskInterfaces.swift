@@ -1,3 +1,4 @@
+import NodeRuntime
 import Agent
 import Base
 import DataPlane
@@ -34,11 +35,11 @@ final class TaskInterfaces: TaskNetworks {
     /// The containers that wait for the services of their networks.
     private let starting = Mutex<[TaskID: AsyncStream<Never>.Continuation]>([:])
     private let node: RunningNode
-    private let around: SwarmHost.Surroundings
+    private let environment: LinuxMachine.Environment
 
-    init(_ node: RunningNode, _ around: SwarmHost.Surroundings) {
+    init(_ node: RunningNode, _ environment: LinuxMachine.Environment) {
         self.node = node
-        self.around = around
+        self.environment = environment
         // Other daemons on this machine have networks too.
         let settings = DataPlaneSettings(scope: OverlayID("waggle-\("\(node.id)".prefix(8))"))
         plane = DataPlane(settings) { [relay] in
@@ -46,7 +47,7 @@ final class TaskInterfaces: TaskNetworks {
         } observer: { [post = node.post] in
             post(.network(.problems($0, lagging: $1)))
         }
-        names = TaskNames(node, around)
+        names = TaskNames(node, environment)
     }
 
     var folders: TaskFolders { node.containers.folders }
@@ -56,7 +57,7 @@ final class TaskInterfaces: TaskNetworks {
     private var assignment: Assignment { node.orders.value.assignment ?? Assignment() }
 
     func follow(_ settings: EngineSettings) async throws {
-        try await around.loop.perform { $0.follow(engineServers: settings.dnsServers) }
+        try await environment.loop.perform { $0.follow(engineServers: settings.dnsServers) }
     }
 
     func serve(_ plan: TaskPlan, of task: TaskID, _ pid: Int32) async throws {
@@ -151,7 +152,7 @@ final class TaskInterfaces: TaskNetworks {
         } catch {
             if paths.resolvConf != nil { throw error }
             // Its resolver works anyway, and a user may have mounted the file.
-            around.logger.warning(
+            environment.logger.warning(
                 "cannot add a container's hostname to its /etc/hosts",
                 metadata: ["hostname": "\(plan.hostname)", "why": "\(error)"]
             )
@@ -226,7 +227,7 @@ final class TaskInterfaces: TaskNetworks {
     private func withdraw(_ interfaces: [ContainerLeg], of task: TaskID) async throws {
         let current = networks(of: task)
         for network in interfaces.map(\.network) where !current.contains(network) {
-            try await around.gossip.removeOwnPeer("\(task).\(network)", on: "\(network)")
+            try await environment.gossip.removeOwnPeer("\(task).\(network)", on: "\(network)")
         }
     }
 
@@ -240,7 +241,7 @@ final class TaskInterfaces: TaskNetworks {
                 hardwareAddress: interface.hardware.bytes,
                 tunnelAddress: tunnel
             )
-            try await around.gossip.setOwnPeer(
+            try await environment.gossip.setOwnPeer(
                 "\(container).\(interface.network)",
                 on: "\(interface.network)",
                 peer

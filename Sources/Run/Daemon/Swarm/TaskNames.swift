@@ -1,3 +1,4 @@
+import NodeRuntime
 import Base
 import LinuxSystem
 import Names
@@ -19,10 +20,10 @@ final class TaskNames: Sendable {
     /// What the registry knows of the swarm's services.
     private let declared = Mutex<[NetworkNames]>([])
 
-    init(_ node: RunningNode, _ around: SwarmHost.Surroundings) {
+    init(_ node: RunningNode, _ environment: LinuxMachine.Environment) {
         self.node = node
-        loop = around.loop
-        gossip = around.gossip
+        loop = environment.loop
+        gossip = environment.gossip
     }
 
     /// Passes on the services that managers have named, if they have changed.

@@ -1,3 +1,4 @@
+import NodeRuntime
 import Tasks
 import Agent
 import DockerWire

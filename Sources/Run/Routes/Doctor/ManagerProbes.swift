@@ -14,7 +14,7 @@ package enum ManagerProbes {
     /// Runs until it is cancelled.
     package static func run(
         _ orders: Watched<NodeOrders>,
-        _ calls: CallHandlers,
+        _ calls: CallServer,
         announce: (_ closedManagers: [SocketEndpoint]) -> Void
     ) async {
         defer { announce([]) }
@@ -29,7 +29,7 @@ package enum ManagerProbes {
     }
 
     /// The managers whose port does not answer while their gossip port does.
-    static func closed(
+    package static func closed(
         among managers: [SocketEndpoint]
     ) async -> [(endpoint: SocketEndpoint, isSilent: Bool)] {
         if managers.isEmpty { return [] }

@@ -1,3 +1,5 @@
+import NodeStore
+import NodeRuntime
 import Agent
 import Transfers
 import Base
@@ -36,17 +38,17 @@ struct NodeExaminer: Sendable {
         let examine: @Sendable (Order) async -> Examination?
     }
 
-    let swarm: any LocalNode
-    let host: any ExaminedHost
+    let swarm: NodeRuntime
 
     // MARK: The machine
 
     func machine() async -> MachineState {
         async let upstreams = checkUpstreams()
         let engine = await swarm.engine.examine()
-        let directories = [swarm.environment.stateDirectory] + [engine.directory].compactMap { $0 }
+        let directories =
+            [swarm.settings.folder.stateDirectory] + [engine.directory].compactMap { $0 }
         var machine = await onThread {
-            host.readMachine(directories: directories, address: swarm.running.member?.tunnel)
+            swarm.machine.readState(directories: directories, address: swarm.member?.tunnel)
         }
         machine.version = WaggleVersion.text
         if engine.problem == EngineLink.slow, engine.fix == nil {
@@ -64,7 +66,7 @@ struct NodeExaminer: Sendable {
         machine.known += problems.filter { !explained.contains($0.check) }.map(\.finding)
         machine.lacksAddress = problems.contains(where: \.isLostAddress)
         let plugins =
-            swarm.manager == nil ? nil : swarm.running.agent?.engine?.settings.authorizationPlugins
+            swarm.manager == nil ? nil : swarm.parts?.agent?.engine?.settings.authorizationPlugins
         machine.known += (plugins ?? []).map {
             Finding(
                 "",
@@ -73,9 +75,9 @@ struct NodeExaminer: Sendable {
                 fix: "give Waggle's socket only to users who may do everything"
             )
         }
-        if let subnet = swarm.running.paths?.plane.tables.gateway?.address.subnet {
+        if let subnet = swarm.paths?.plane.tables.gateway?.address.subnet {
             var choice = GatewayChoice()
-            choice.configured = host.gatewaySubnet
+            choice.configured = swarm.machine.gatewaySubnet
             if engine.problem == nil { choice.enginePools = await swarm.engine.addressPools() }
             machine.known +=
                 choice.objection(to: subnet).map { [NodeProblem(.subnets, $0).finding] } ?? []
@@ -84,7 +86,7 @@ struct NodeExaminer: Sendable {
     }
 
     private func checkUpstreams() async -> [UpstreamCheck] {
-        let routes = await host.upstreams()
+        let routes = await swarm.machine.upstreams()
         let servers =
             routes.defaults.map { ($0, DomainName?.none) }
             + routes.domains.flatMap { domain in domain.upstreams.map { ($0, domain.name) } }
@@ -118,10 +120,10 @@ struct NodeExaminer: Sendable {
 
     /// Begins to listen for the probes of others.
     func begin() -> Session {
-        let running = swarm.running
-        let probes = PeerProbes(running.paths)
-        let taken = running.paths?.plane.takenPorts.map(\.subject) ?? []
-        let open = running.member?.host.map { probes.tables.openPorts(at: $0) } ?? []
+        let (paths, port, wasReady) = (swarm.paths, swarm.manager?.port, readyMember)
+        let probes = PeerProbes(paths)
+        let taken = paths?.plane.takenPorts.map(\.subject) ?? []
+        let open = swarm.member?.host.map { probes.tables.openPorts(at: $0) } ?? []
         let ready = Ready(
             unixSeconds: Clock.unixSeconds(),
             encrypts: probes.tables.usedNetworks.contains(where: \.isEncrypted),
@@ -130,13 +132,14 @@ struct NodeExaminer: Sendable {
         return Session(ready: ready) { order in
             async let machine = machine()
             var (examination, standing) = (Examination(), ProbeStanding())
-            standing.obstacle = await obstacle(at: order.own, running)
+            standing.obstacle = await obstacle(at: order.own, wasReady)
             examination.peers = await probes.run(order)
             let own = examination.peers.removeValue(forKey: order.number)
             if own?.publishedPort == .open { standing.publishedPort = ready.publishedPort }
-            let now = swarm.running
-            if standing.obstacle == nil { standing.obstacle = await obstacle(at: order.own, now) }
-            if let port = now.manager?.port, port === running.manager?.port,
+            if standing.obstacle == nil {
+                standing.obstacle = await obstacle(at: order.own, readyMember)
+            }
+            if let port, port === swarm.manager?.port,
                 let wanted = order.own?.managerAddress.flatMap({ SocketEndpoint($0) })
             {
                 standing.isManagerListening =
@@ -148,9 +151,14 @@ struct NodeExaminer: Sendable {
         }
     }
 
-    private func obstacle(at place: ExaminedPeer?, _ running: RunningParts) async -> String? {
-        guard let member = running.member, running.hasNetworks || running.agent == nil,
-            await host.gossipMembers() != nil
+    /// Nil while the node's networks are being prepared.
+    private var readyMember: Member? {
+        swarm.machine.hasNetworks || swarm.parts?.agent == nil ? swarm.member : nil
+    }
+
+    private func obstacle(at place: ExaminedPeer?, _ member: Member?) async -> String? {
+        guard let member,
+            await swarm.machine.gossipMembers() != nil
         else { return "it is still starting" }
         guard let place else { return nil }
         let isThere =

@@ -1,3 +1,4 @@
+import NodeRuntime
 import Base
 import DataPlane
 import LinuxSystem

@@ -1,3 +1,4 @@
+package import NodeRuntime
 import Transfers
 import Base
 import ClusterPort
@@ -16,12 +17,12 @@ package struct SwarmDoctor: Sendable {
     /// In a large swarm, a node probes the manager that asks and this many neighbours on each side.
     private static let neighbours = 15
 
-    private let swarm: any LocalNode
+    private let swarm: NodeRuntime
     private let examiner: NodeExaminer
 
-    package init(swarm: any LocalNode, host: any ExaminedHost) {
+    package init(swarm: NodeRuntime) {
         self.swarm = swarm
-        examiner = NodeExaminer(swarm: swarm, host: host)
+        examiner = NodeExaminer(swarm: swarm)
     }
 
     /// The document of `GET swarm/doctor`.
@@ -120,7 +121,7 @@ package struct SwarmDoctor: Sendable {
         for _ in 0..<2 {
             closed = await ManagerProbes.closed(among: closed).filter(\.isSilent).map(\.endpoint)
         }
-        let alive = await examiner.host.gossipMembers() ?? [:]
+        let alive = await swarm.machine.gossipMembers() ?? [:]
         var (own, examination) = (
             ExaminedNode(id: node.id ?? .none, name: node.machine.name, address: node.address),
             Examination()
@@ -140,7 +141,7 @@ package struct SwarmDoctor: Sendable {
     private func examine(
         _ nodes: [SwarmCore.Node],
         _ state: ClusterState,
-        _ manager: any LocalManager
+        _ manager: SwarmManager
     ) async -> Diagnosis {
         let own = nodes.firstIndex { $0.id == manager.node } ?? 0
         func diagnosis(_ all: [ExaminedNode]) -> Diagnosis {
@@ -188,13 +189,13 @@ package struct SwarmDoctor: Sendable {
         _ nodes: [SwarmCore.Node],
         calling isCalled: [Bool],
         own: Int,
-        _ manager: any LocalManager
+        _ manager: SwarmManager
     ) async -> [ExaminedNode] {
         let began = Clock.unixSeconds()
         let sessions = await Self.each(nodes.indices) { place -> NodeExaminer.Session? in
             if place == own { return examiner.begin() }
             return isCalled[place]
-                ? await Self.open(manager.port.call(nodes[place].id, for: .examination)) : nil
+                ? await Self.open(manager.port.call(.node(nodes[place].id, .examination))) : nil
         }
         let (ended, known) = (Clock.unixSeconds(), manager.state.peers)
         let peers = nodes.enumerated().map { place, node in
@@ -221,7 +222,7 @@ package struct SwarmDoctor: Sendable {
                 NodeExaminer.Order(number: place, peers: others, own: peers[place])
             )
         }
-        let (members, state) = (await examiner.host.gossipMembers() ?? [:], manager.state)
+        let (members, state) = (await swarm.machine.gossipMembers() ?? [:], manager.state)
         return nodes.enumerated().map { place, node in
             var found = ExaminedNode(
                 id: node.id,

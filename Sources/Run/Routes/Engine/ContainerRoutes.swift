@@ -1,3 +1,4 @@
+import NodeRuntime
 import Tasks
 import Transfers
 import Agent
@@ -14,11 +15,11 @@ final class ContainerRoutes: Sendable {
     /// More images than a node has; the cache starts anew beyond that.
     private static let imagesMax = 1_024
 
-    private let swarm: any LocalNode
+    private let swarm: NodeRuntime
     /// The ports that images expose, by their ids; lists of containers lack them.
     private let exposed = Mutex<[String: [String]]>([:])
 
-    init(_ swarm: any LocalNode) {
+    init(_ swarm: NodeRuntime) {
         self.swarm = swarm
     }
 
@@ -42,7 +43,7 @@ final class ContainerRoutes: Sendable {
             throw error as? DockerFault ?? DockerFault(500, "\(error)")
         }
         if reply == nil, let older { reply = await proxy.reply(to: older, of: request) }
-        let warnings = Self.creation(request).map(swarm.environment.socket.warnings) ?? []
+        let warnings = Self.creation(request).map(swarm.settings.tasks.socket.warnings) ?? []
         if reply == nil, !warnings.isEmpty { reply = await proxy.send(request) }
         guard var reply else { return await proxy.pass(request, input) }
         if var created = reply.json, reply.status == 201, !warnings.isEmpty {
@@ -64,7 +65,7 @@ final class ContainerRoutes: Sendable {
     ) async throws(DockerFault) -> ClientRequest {
         var request = request
         if let body = Self.creation(request) {
-            var new = swarm.environment.socket.rewrite(swarm.containers.resolving(in: body))
+            var new = swarm.settings.tasks.socket.rewrite(swarm.containers.resolving(in: body))
             for entry in (new["HostConfig"]?["VolumesFrom"]).texts {
                 guard let other = await proxy.inspect(String(entry.prefix { $0 != ":" })),
                     let label = GateLabel(of: other)
@@ -93,7 +94,7 @@ final class ContainerRoutes: Sendable {
         _ request: ClientRequest,
         _ proxy: EngineProxy
     ) async throws -> DockerReply? {
-        let standalone = swarm.running.standalone.map {
+        let standalone = (swarm.parts?.node.containers.standalone).map {
             StandaloneRoutes(containers: $0, proxy: proxy, state: swarm.manager?.state)
         }
         switch request.route {
@@ -217,7 +218,7 @@ final class ContainerRoutes: Sendable {
         _ request: ClientRequest,
         _ proxy: EngineProxy
     ) async throws -> APIAnswer? {
-        guard swarm.running.standalone != nil, let container = await proxy.inspect(name),
+        guard swarm.parts != nil, let container = await proxy.inspect(name),
             swarm.containers.knows(container), let id = container["Id"]?.stringValue
         else { return nil }
         let call = try await proxy.begin(request)

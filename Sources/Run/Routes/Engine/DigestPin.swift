@@ -1,3 +1,4 @@
+import NodeRuntime
 import DockerWire
 import HTTPAPI
 import JSONWire

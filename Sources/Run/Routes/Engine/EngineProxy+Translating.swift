@@ -1,3 +1,4 @@
+import NodeRuntime
 import DockerWire
 import HTTPAPI
 import JSONWire
@@ -25,13 +26,6 @@ extension EngineProxy {
             return connected
         }
         return created
-    }
-
-    /// The subnets of the engine's own networks; empty if it does not answer.
-    func subnets() async -> [String] {
-        let networks = await call("GET", ["networks"], within: .seconds(10)).json?.arrayValue ?? []
-        return networks.flatMap { $0["IPAM"]?["Config"]?.arrayValue ?? [] }
-            .compactMap { $0["Subnet"]?.stringValue }
     }
 
     /// A container by its name or id; nil if there is none.

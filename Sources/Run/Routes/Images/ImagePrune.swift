@@ -1,3 +1,4 @@
+import NodeRuntime
 import DockerWire
 import HTTPAPI
 import JSONWire
@@ -5,7 +6,7 @@ import Manager
 import SwarmCore
 import Transfers
 
-extension LocalNode {
+extension NodeRuntime {
     /// Answers `docker image prune --all` if the engine has a build to keep; nil if it has none.
     ///
     /// The engine's filters know no tags, so the other images are removed one by one.
@@ -14,7 +15,7 @@ extension LocalNode {
             case let filter = try PruneFilter(request.docker, at: .now), filter.removesTagged
         else { return nil }
         // A locked node knows no specs, and keeps all builds.
-        let store = running.images ?? ImageStore(platform: Platform())
+        let store = parts?.images ?? ImageStore(platform: Platform())
         let listed = await proxy.call("GET", ["images", "json"], [.init("shared-size", "1")])
         guard let images = listed.json?.arrayValue else { return listed }
         let others = images.filter { !$0["RepoTags"].texts.contains(where: store.spares) }

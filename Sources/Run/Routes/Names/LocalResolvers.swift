@@ -1,3 +1,4 @@
+import NodeRuntime
 import Transfers
 import Base
 import ClusterPort
@@ -37,8 +38,7 @@ struct LocalResolvers: Sendable {
     private static let probeMilliseconds: UInt64 = 1_000
     private static let namesMax = 50_000
 
-    let swarm: any LocalNode
-    let host: any NameHost
+    let swarm: NodeRuntime
 
     func serve(_ call: IncomingCall) async throws {
         try await call.accept()
@@ -70,7 +70,7 @@ struct LocalResolvers: Sendable {
 
     /// The sandbox of a service, a task, a container or a network of this node.
     func sandbox(of text: String) async throws -> SandboxReport? {
-        let all = try await host.sandboxes()
+        let all = try await swarm.machine.sandboxes()
         if let exact = all.first(where: { $0.request.name == text }) { return exact }
         let containers = swarm.containers
         let tasks = containers.assignment.allTasks.filter(swarm.matcher(for: text))
@@ -124,7 +124,8 @@ struct LocalResolvers: Sendable {
         } catch {
             throw DockerFault(400, "name: \"\(text)\" is not a domain name: \(error)")
         }
-        guard let local = try await host.explain(name, type, in: sandbox.request.name) else {
+        guard let local = try await swarm.machine.explain(name, type, in: sandbox.request.name)
+        else {
             throw DockerFault(404, "the sandbox \(sandbox.request.name) was removed")
         }
         var report = local.report
@@ -207,7 +208,7 @@ extension SandboxReport {
     }
 }
 
-extension LocalNode {
+extension NodeRuntime {
     /// Whether a text names a task, its container or its service.
     func matcher(for text: String) -> (SwarmTask) -> Bool {
         let named = TaskName(text).flatMap { task(named: $0) }?.id

@@ -1,6 +1,7 @@
+package import NodeRuntime
 import Transfers
 import Base
-package import ClusterPort
+import ClusterPort
 import DockerWire
 import HTTPAPI
 package import JSONWire
@@ -14,17 +15,12 @@ package struct ResolverSearch: Sendable {
     /// A node that has just failed may still have running tasks in the state.
     private static let nodesTriedMax = 3
 
-    private let swarm: any LocalNode
+    private let swarm: NodeRuntime
     private let local: LocalResolvers
 
-    /// Takes the node and its name server.
-    package init(swarm: any LocalNode, host: any NameHost) {
-        (self.swarm, local) = (swarm, LocalResolvers(swarm: swarm, host: host))
-    }
-
-    /// Lets this node answer the questions of managers.
-    package func register(with calls: CallHandlers) {
-        calls.register(.questions) { [local] call, _, _ in try await local.serve(call) }
+    /// Takes the node.
+    package init(swarm: NodeRuntime) {
+        (self.swarm, local) = (swarm, LocalResolvers(swarm: swarm))
     }
 
     /// The sandbox's document; with `isAnywhere`, `{"node": HOSTNAME}` for one of another node.
@@ -85,7 +81,7 @@ package struct ResolverSearch: Sendable {
         }
         hints += explained.upstreams
         if let own = try? DomainName(name),
-            let zone = RecordType(type).flatMap({ swarm.environment.zone.report(of: own, $0) })
+            let zone = RecordType(type).flatMap({ swarm.zone.report(of: own, $0) })
         {
             hints.append(
                 "an upstream has to delegate this name to the managers, who answer: \(zone.text)"
@@ -186,7 +182,7 @@ package struct ResolverSearch: Sendable {
         }
         let result: Result<Answer, DockerFault>? = await withTimeout(limit) {
             do {
-                let call = port.call(node.id, for: .questions)
+                let call = port.call(.node(node.id, .questions))
                 try await call.waitUntilAccepted()
                 try await call.writeMessage(question)
                 return .success(try await call.readMessage())

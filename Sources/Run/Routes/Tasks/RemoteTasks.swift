@@ -1,3 +1,4 @@
+import NodeRuntime
 import Transfers
 import ClusterPort
 import DockerWire
@@ -24,13 +25,13 @@ final class RemoteTasks: Sendable {
         var isExpired: Bool { expiry <= .now || !stream.isOpen }
     }
 
-    private let swarm: any LocalNode
+    private let swarm: NodeRuntime
     /// The tasks of the latest execs on other nodes.
     private let execs = Mutex<[(id: String, task: TaskID)]>([])
     /// At most one connection for each task that waits for another request.
     private let idle = Mutex<[TaskID: Call]>([:])
 
-    init(_ swarm: any LocalNode) { self.swarm = swarm }
+    init(_ swarm: NodeRuntime) { self.swarm = swarm }
 
     /// The task of an exec that was created on another node.
     func task(ofExec id: String) -> SwarmTask? {
@@ -43,8 +44,8 @@ final class RemoteTasks: Sendable {
         for task: SwarmTask
     ) async throws(DockerFault) -> APIAnswer {
         let call = try await call(for: task)
-        let head = TaskCall.Head(request, from: swarm.environment.machine.name)
-        swarm.environment.logger.info(
+        let head = TaskCall.Head(request, from: swarm.settings.facts.name)
+        swarm.logger.info(
             "request for a task on another node",
             metadata: [
                 "task": "\(task.displayName)", "request": "\(head.summary)",
@@ -102,9 +103,7 @@ final class RemoteTasks: Sendable {
                 "\(task.displayName) runs on \(node.hostname); to reach it from here, upgrade Waggle on \(older.hostname)"
             )
         }
-        var query = LogQuery()
-        query.purpose = .container
-        let call = manager.port.call(about: task.id, query)
+        let call = manager.port.call(.container(task.id))
         do {
             try await call.waitUntilAccepted()
         } catch {

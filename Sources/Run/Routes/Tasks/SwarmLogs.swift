@@ -1,3 +1,4 @@
+import NodeRuntime
 import Transfers
 import Agent
 import ClusterPort
@@ -16,8 +17,8 @@ struct SwarmLogs: Sendable {
     /// What waits of each task's log while the client does not read.
     private static let backlogBytes = 512 << 10
 
-    let swarm: any LocalNode
-    let manager: any LocalManager
+    let swarm: NodeRuntime
+    let manager: SwarmManager
     let request: LogRequest
 
     var answer: APIAnswer {
@@ -98,23 +99,23 @@ struct SwarmLogs: Sendable {
 
     private func read(
         _ task: SwarmTask,
-        _ query: LogQuery,
-        _ take: ([LogFrame]) async -> Void
+        _ query: LogOptions,
+        _ take: ([CallFrame]) async -> Void
     ) async throws {
         if task.node == manager.node { return try await swarm.readLog(of: task, query, take) }
-        let call = manager.port.call(about: task.id, query)
+        let call = manager.port.call(.log(task.id, query))
         while let lines = try await call.readLines() { await take(lines) }
     }
 }
 
-extension LocalNode {
+extension NodeRuntime {
     /// Passes on the log of one of this node's tasks, in batches.
     func readLog(
         of task: SwarmTask?,
-        _ query: LogQuery,
-        _ take: ([LogFrame]) async throws -> Void
+        _ query: LogOptions,
+        _ take: ([CallFrame]) async throws -> Void
     ) async throws {
-        guard let task, let agent = running.agent else {
+        guard let task, let agent = parts?.agent else {
             throw CallFailure.refused("the node does not have this task")
         }
         do {

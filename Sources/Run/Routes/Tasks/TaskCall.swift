@@ -1,3 +1,4 @@
+import NodeRuntime
 import Tasks
 import Transfers
 import Agent
@@ -69,14 +70,14 @@ struct TaskCall: Sendable {
         }
     }
 
-    let environment: RouteEnvironment
+    let swarm: NodeRuntime
     /// Nil if the node has no such task.
     let task: SwarmTask?
 
     func serve(_ call: IncomingCall) async throws {
         guard let task, !task.isAttachment, let container = task.status.container?.id,
             container != "",
-            let socket = environment.socket.own.first
+            let socket = swarm.settings.tasks.socket.own.first
         else { throw NodeFault(.failed, "the node has no container of this task") }
         try await call.accept()
         // Through this daemon's socket, the container is described as it is here.
@@ -98,7 +99,7 @@ struct TaskCall: Sendable {
         _ http: HTTPClient
     ) async throws -> HTTPCall {
         let target = try await target(of: head, in: container, http)
-        environment.logger.info(
+        swarm.logger.info(
             "request of a manager for a task",
             metadata: [
                 "task": "\(task.displayName)", "manager": "\(head.manager)",
@@ -160,7 +161,7 @@ struct TaskCall: Sendable {
             let action = head.path.last
         else { throw refusal }
         // The manager's engine may serve other versions than this node's.
-        let served = await environment.engine.versions(for: wanted)
+        let served = await swarm.engine.versions(for: wanted)
         let version = min(max(wanted, served.lowerBound), served.upperBound)
         switch head.route {
         case .container:

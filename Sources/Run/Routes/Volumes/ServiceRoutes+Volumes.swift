@@ -1,3 +1,4 @@
+import NodeRuntime
 import Transfers
 package import DockerWire
 package import HTTPAPI
@@ -79,9 +80,11 @@ extension ServiceRoutes {
         guard let manager = swarm.manager else { throw .noLeader }
         let result: ClusterState
         do throws(Rejection) { result = try state.trying(change) } catch { throw Self.fault(error) }
-        if let rejection = try await manager.propose([.changeVolumes(change)], isRemoval: true)
-            .first?.rejection
-        {
+        if let rejection = try await manager.propose(
+            [.changeVolumes(change)],
+            mayUseReservedDisk: true
+        )
+        .first?.rejection {
             throw Self.fault(rejection)
         }
         return result

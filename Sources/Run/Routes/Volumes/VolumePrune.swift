@@ -1,3 +1,5 @@
+import Node
+import NodeRuntime
 import Agent
 import DockerWire
 import HTTPAPI
@@ -8,23 +10,22 @@ import SwarmCore
 import Transfers
 import Waiting
 
-extension LocalNode {
+extension NodeRuntime {
     /// Answers `docker volume prune` if the engine has a volume to keep; nil if it has none.
     ///
     /// The engine's filters know no names, so the other volumes are removed one by one.
     func pruneVolumes(_ request: ClientRequest) async throws -> DockerReply? {
         if await node().membership == .inactive { return nil }
-        let parts = running
         let filter = try VolumePruneFilter(request.docker)
         guard filter.removesNamed else { return nil }
-        guard let engine = parts.agent?.engine else {
+        guard let engine = parts?.agent?.engine else {
             throw DockerFault(
                 503,
                 "cannot tell which volumes the swarm's services use; try again once 'waggle status' shows no problem"
             )
         }
-        var sources = await parts.manager?.current(isWriting: false)?.volumeSources
-        if sources == nil, let welcome = parts.welcome, welcome.level >= .marks,
+        var sources = await manager?.current(isWriting: false)?.volumeSources
+        if sources == nil, let welcome = parts?.node.orders.value.swarm, welcome.level >= .marks,
             welcome.volumes != VolumeNames.all
         {
             sources = welcome.volumes
@@ -57,7 +58,7 @@ extension LocalNode {
             }
         }
         if !spared.isEmpty {
-            environment.logger.info(
+            logger.info(
                 "a prune has kept volumes of services",
                 metadata: ["volumes": "\(spared.joined(separator: ","))"]
             )

@@ -38,7 +38,10 @@ package struct ImageDelivery: Sendable {
                 case .cancel(let order): cancelled.change { $0.insert(order) }
                 case .record(let lost):
                     group.addTask {
-                        _ = try? await manager.propose([.setLostBuilds(lost)], isRemoval: true)
+                        _ = try? await manager.propose(
+                            [.setLostBuilds(lost)],
+                            mayUseReservedDisk: true
+                        )
                     }
                 }
                 return true

@@ -64,7 +64,10 @@ package final class MoveDriver: Sendable {
             manager.state.rulesVersion < .volumes
             ? .changeHome(HomeChange(.set, change.slot, to: change.node)) : .changeVolumes(change)
         do {
-            let outcomes = try await manager.propose([command], isRemoval: change.step != .begin)
+            let outcomes = try await manager.propose(
+                [command],
+                mayUseReservedDisk: change.step != .begin
+            )
             return outcomes.first?.rejection.map { .rejected($0.message) } ?? .applied
         } catch {
             return .unknown(error.message)

@@ -22,7 +22,7 @@ extension TransferManager {
                 await withTimeout(VolumeSurveyor.timeout) { try? await self.ask(node, survey) }
             )
         case .propose(let change):
-            let outcomes = try? await propose([.changeVolumes(change)], isRemoval: true)
+            let outcomes = try? await propose([.changeVolumes(change)], mayUseReservedDisk: true)
             return .proposed(change, isApplied: outcomes != nil)
         }
     }

@@ -12,7 +12,7 @@ extension DispatchMessage: FrameMessage {
         case assign = 70
         case reported = 71
         case beat = 72
-        case sendLog = 73
+        case answerCall = 73
         case enlisted = 74
         case renewCertificate = 75
         case leaving = 76
@@ -23,7 +23,7 @@ extension DispatchMessage: FrameMessage {
     package static func bytesMax(ofKind kind: UInt8) -> Int? {
         switch Kind(rawValue: kind) {
         case .reported, .beat, .enlisted, .renewCertificate, .drained: 1 << 10
-        case .root, .joined, .renewed, .refused, .sendLog: 32 << 10
+        case .root, .joined, .renewed, .refused, .answerCall: 32 << 10
         case .welcome, .leaving, .input: 1 << 20
         case .assign: 256 << 20
         case nil: nil
@@ -41,9 +41,9 @@ extension DispatchMessage: FrameMessage {
             self = .assign(try AssignmentRecord(wireBytes: bytes, in: range).change(at: range))
         case .reported: self = .reported(try NumberedRecord(wireBytes: bytes, in: range).number)
         case .beat: self = .beat
-        case .sendLog:
-            let record = try LogRequestRecord(wireBytes: bytes, in: range)
-            self = .sendLog(record.id, record.task, record.query, to: record.manager)
+        case .answerCall:
+            let record = try CallRecord(wireBytes: bytes, in: range)
+            self = .answerCall(record.id, record.request, to: record.caller)
         case .enlisted:
             let record = try EnlistedRecord(wireBytes: bytes, in: range)
             self = .enlisted(RaftID(record.raftID), record.consensus)
@@ -72,10 +72,10 @@ extension DispatchMessage: FrameMessage {
             Frame.bytes(Kind.drained, DrainRecord(task: task, isConfirmed: isConfirmed))
         case .input(let bytes): Frame.bytes(Kind.input, BytesRecord(bytes: bytes))
         case .beat: Frame.bytes(Kind.beat, EmptyRecord())
-        case .sendLog(let id, let task, let query, let manager):
+        case .answerCall(let id, let request, let manager):
             Frame.bytes(
-                Kind.sendLog,
-                LogRequestRecord(id: id, task: task, query: query, manager: manager)
+                Kind.answerCall,
+                CallRecord(id, request, caller: manager)
             )
         case .enlisted(let id, let consensus):
             Frame.bytes(Kind.enlisted, EnlistedRecord(raftID: id.raw, consensus: consensus))
@@ -101,44 +101,6 @@ struct EnlistedRecord: WireMessage {
     mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
         coder.number(1, &raftID)
         coder.message(2, &consensus)
-    }
-}
-
-struct LogRequestRecord: WireMessage {
-    var id = LogID.empty
-    var task = TaskID.none
-    var query = LogQuery.empty
-    var manager = ""
-
-    static var empty: LogRequestRecord { LogRequestRecord() }
-
-    mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
-        coder.message(1, &id)
-        coder.id(2, &task)
-        coder.message(3, &query)
-        coder.text(4, &manager)
-    }
-}
-
-extension LogQuery: WireMessage {
-    package static var empty: LogQuery {
-        var query = LogQuery()
-        query.hasOutput = false
-        query.hasErrors = false
-        query.tail = ""
-        return query
-    }
-
-    package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
-        coder.flag(1, &follows)
-        coder.flag(2, &hasOutput)
-        coder.flag(3, &hasErrors)
-        coder.flag(4, &hasTimes)
-        coder.text(5, &since)
-        coder.text(6, &until)
-        coder.text(7, &tail)
-        coder.kind(8, &purpose)
-        coder.id(9, &node)
     }
 }
 

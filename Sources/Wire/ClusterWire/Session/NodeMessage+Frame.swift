@@ -11,26 +11,26 @@ extension NodeMessage: FrameMessage {
         case report = 6
         case beat = 7
         case leave = 8
-        case openLog = 9
-        case logFrame = 10
-        case endLog = 11
+        case openCall = 9
+        case callFrame = 10
+        case endCall = 11
         case attach = 12
         case enlist = 13
         case consensus = 14
-        case wantLog = 15
+        case requestCall = 15
         case drain = 16
         case confirm = 17
     }
 
     package static func bytesMax(ofKind kind: UInt8) -> Int? {
         switch Kind(rawValue: kind) {
-        case .askRoot, .beat, .leave, .openLog, .drain, .confirm: 1 << 10
-        case .join, .renew, .enlist, .consensus, .wantLog: 8 << 10
+        case .askRoot, .beat, .leave, .openCall, .drain, .confirm: 1 << 10
+        case .join, .renew, .enlist, .consensus, .requestCall: 8 << 10
         // The managers' log keeps a description.
-        case .hello, .describe, .endLog: 64 << 10
+        case .hello, .describe, .endCall: 64 << 10
         case .attach: 512 << 10
         // A thousand statuses, and a line of a log.
-        case .report, .logFrame: (1 << 20) + (1 << 10)
+        case .report, .callFrame: (1 << 20) + (1 << 10)
         case nil: nil
         }
     }
@@ -48,14 +48,14 @@ extension NodeMessage: FrameMessage {
         case .attach: self = .attach(try AttachRecord(wireBytes: bytes, in: range).requests)
         case .beat: self = .beat
         case .leave: self = .leave
-        case .openLog: self = .openLog(try LogID(wireBytes: bytes, in: range))
-        case .logFrame: self = .logFrame(try LogFrame(wireBytes: bytes, in: range))
-        case .endLog: self = .endLog(try TextRecord(wireBytes: bytes, in: range).text)
+        case .openCall: self = .openCall(try CallID(wireBytes: bytes, in: range))
+        case .callFrame: self = .callFrame(try CallFrame(wireBytes: bytes, in: range))
+        case .endCall: self = .endCall(try TextRecord(wireBytes: bytes, in: range).text)
         case .enlist: self = .enlist(try ManagerStatus(wireBytes: bytes, in: range))
         case .consensus: self = .consensus(try ManagerStatus(wireBytes: bytes, in: range))
-        case .wantLog:
-            let record = try LogRequestRecord(wireBytes: bytes, in: range)
-            self = .wantLog(record.id, record.task, record.query)
+        case .requestCall:
+            let record = try CallRecord(wireBytes: bytes, in: range)
+            self = .requestCall(record.id, record.request)
         case .drain: self = .drain(try DrainRecord(wireBytes: bytes, in: range).task)
         case .confirm: self = .confirm(try DrainRecord(wireBytes: bytes, in: range).task)
         case nil: throw .kind(kind, offset: 4)
@@ -76,14 +76,14 @@ extension NodeMessage: FrameMessage {
         case .confirm(let task): Frame.bytes(Kind.confirm, DrainRecord(task: task))
         case .beat: Frame.bytes(Kind.beat, EmptyRecord())
         case .leave: Frame.bytes(Kind.leave, EmptyRecord())
-        case .openLog(let id): Frame.bytes(Kind.openLog, id)
-        case .logFrame(let frame): Frame.bytes(Kind.logFrame, frame)
-        case .endLog(let reason):
-            Frame.bytes(Kind.endLog, TextRecord(text: reason.clipped(to: Reason.textBytesMax)))
+        case .openCall(let id): Frame.bytes(Kind.openCall, id)
+        case .callFrame(let frame): Frame.bytes(Kind.callFrame, frame)
+        case .endCall(let reason):
+            Frame.bytes(Kind.endCall, TextRecord(text: reason.clipped(to: Reason.textBytesMax)))
         case .enlist(let status): Frame.bytes(Kind.enlist, status)
         case .consensus(let status): Frame.bytes(Kind.consensus, status)
-        case .wantLog(let id, let task, let query):
-            Frame.bytes(Kind.wantLog, LogRequestRecord(id: id, task: task, query: query))
+        case .requestCall(let id, let request):
+            Frame.bytes(Kind.requestCall, CallRecord(id, request))
         }
     }
 }
@@ -160,19 +160,19 @@ extension Hello: WireMessage {
     }
 }
 
-extension LogID: WireMessage {
-    package static var empty: LogID { LogID(high: 0, low: 0) }
+extension CallID: WireMessage {
+    package static var empty: CallID { CallID(high: 0, low: 0) }
 
     package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
         var (high, low) = (high, low)
         coder.number(1, &high)
         coder.number(2, &low)
-        self = LogID(high: high, low: low)
+        self = CallID(high: high, low: low)
     }
 }
 
-extension LogFrame: WireMessage {
-    package static var empty: LogFrame { LogFrame(.input, []) }
+extension CallFrame: WireMessage {
+    package static var empty: CallFrame { CallFrame(.input, []) }
 
     package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
         coder.kind(1, &stream)

@@ -1,0 +1,60 @@
+import NodeRuntime
+import Base
+import Configuration
+import HTTPAPI
+import NameServer
+import Names
+import Node
+import Waiting
+
+extension LinuxMachine {
+    func zoneSettings() -> any AsyncSequence<ZoneSettings?, Never> {
+        environment.external.values().map { external in
+            external.map { ZoneSettings(zone: $0.zone, listen: $0.listen, rateLimit: $0.rateLimit) }
+        }
+    }
+
+    func members() -> any AsyncSequence<([ZoneMember], isIsolated: Bool), Never> {
+        environment.gossip.memberNews.values().map { [environment] in
+            await environment.gossip.service?.zoneMembers() ?? ([], false)
+        }
+    }
+
+    func announce(isZoneClosed: Bool) {
+        environment.gossip.announce { $0.isZoneClosed = isZoneClosed }
+    }
+
+    func serve(_ zone: ZoneAnswers?) async throws {
+        let seed = try await environment.loop.perform { $0.registry.seed }
+        // Not on the control thread, which tasks wait for.
+        let built = await onThread {
+            zone.map { ($0.zone(seed: seed, compiler: .images), $0.address) }
+        }
+        try await environment.loop.perform { state in
+            Result { try state.server.serve(built, rateLimit: zone?.settings.rateLimit ?? 0) }
+        }.get()
+    }
+
+    func sandboxes() async throws -> [SandboxReport] {
+        try await environment.loop.perform { Reports.sandboxes($0) }
+    }
+
+    func explain(
+        _ name: DomainName,
+        _ type: RecordType,
+        in sandbox: String
+    ) async throws -> LocalExplanation? {
+        try await environment.loop.perform { state in
+            guard let sandbox = state.registry.sandboxes[sandbox] else { return nil }
+            let view = state.publication.view(of: sandbox, state.registry, state.keeper)
+            var key = NameKey(seed: state.registry.seed)
+            key.load(name)
+            let group = view.verdict(key, type: type, in: state.registry.tables).upstreams
+            return LocalExplanation(
+                report: Explanation.report(of: name, type, in: view, state),
+                endpoints: sandbox.networks.flatMap { state.registry.allEndpoints(in: $0) },
+                upstreams: group?.upstreams ?? []
+            )
+        }
+    }
+}
