@@ -273,12 +273,12 @@ struct AgentTests {
             let isNoticed = try await Patience.wait { agent.status.problem != nil }
             #expect(isNoticed)
             let problem = try #require(agent.status.problem)
-            #expect(problem.contains("is itself in a swarm (active)"))
+            #expect(problem.cause.contains("is itself in a swarm (active)"))
         }
         try await withAgent({ $0.podman = "3.4.4" }) { agent, _, _ in
             let isNoticed = try await Patience.wait { agent.status.problem != nil }
             #expect(isNoticed)
-            #expect(agent.status.problem?.hasPrefix("podman 3.4.4 is too old") == true)
+            #expect(agent.status.problem?.cause.hasPrefix("podman 3.4.4 is too old") == true)
         }
     }
 

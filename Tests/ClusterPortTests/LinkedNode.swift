@@ -55,7 +55,7 @@ final class LinkedNode: Sendable {
                 switch event {
                 case .session(let input): session.handle(input, at: Clock.now())
                 case .renewed(let identity): shelf.with { $0.identity = identity }
-                case .trouble(let reason): shelf.with { $0.trouble = reason }
+                case .trouble(let reason): shelf.with { $0.trouble = reason?.description }
                 case .closed: break
                 }
                 execute(&session, link)
@@ -78,7 +78,7 @@ final class LinkedNode: Sendable {
                 case .isolated(let isIsolated): notes.isIsolated = isIsolated
                 case .removed(let reason): notes.removal = reason
                 case .answerCall(let id, let request, _): notes.logs.append((id, request))
-                case .trouble(let reason): notes.trouble = reason
+                case .trouble(let reason): notes.trouble = reason?.description
                 case .settled(let number): notes.settled = number
                 case .connect, .send, .close, .renew, .renewed, .leaving, .drained: break
                 }

@@ -118,7 +118,7 @@ struct GossipHealthTests {
     }
 
     private static func problem(_ health: GossipHealth, inner: String? = nil) -> String? {
-        health.problem { _ in inner }
+        health.problem { _ in inner }?.text
     }
 
     @Test("a node without seeds, or with another member, has no problem")

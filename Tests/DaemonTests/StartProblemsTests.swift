@@ -16,11 +16,11 @@ struct StartProblemsTests {
         var (problems, files) = (StartProblems(), GossipFiles(directory: folder))
         problems.incarnation = (70, "no space")
         problems.review(files)
-        #expect(problems.texts.count == 1)
+        #expect(problems.complaints.count == 1)
         #expect(try disk.contentsOfDirectory(atPath: folder) == ["gossip.incarnation"])
         try disk.removeItem(atPath: folder + "/gossip.incarnation")
         problems.review(files)
-        #expect(problems.texts == [])
+        #expect(problems.complaints == [])
         #expect(try files.nextIncarnation(secondsSince2020: 1) == 71)
     }
 }

@@ -339,7 +339,7 @@ struct BuildTests {
         try swarm.run(seconds: 30)
         _ = try swarm.propose([.setLostBuilds([try testBuild("1").digest])])
         let (before, service) = (swarm.state, try #require(swarm.state.service(named: "web")))
-        #expect(before.buildProblems.first?.hasPrefix("web cannot be rolled back") == true)
+        #expect(before.buildProblems.first?.text.hasPrefix("web cannot be rolled back") == true)
         var store = ClusterStore(before)
         _ = try store.apply(
             .rollBackService(service.id, service.meta.version),

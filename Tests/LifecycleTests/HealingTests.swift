@@ -48,13 +48,13 @@ struct HealingTests {
         world.strike(.kill, place, for: 1_000)
         world.advance(milliseconds: 9_000)
         #expect(machine.folder.orders.assignment == nil)
-        #expect(machine.daemon?.engine.lastingProblems == [])
+        #expect(machine.daemon?.engine.problems.lasting == [])
         world.advance(milliseconds: 6_000)
-        #expect(machine.daemon?.engine.lastingProblems.map(\.check) == [.disk])
+        #expect(machine.daemon?.engine.problems.lasting.map(\.check) == [.disk])
         world.emptyDisk(of: place)
         world.advance(milliseconds: 7_000)
         #expect(machine.folder.orders.assignment != nil)
-        #expect(machine.daemon?.engine.lastingProblems == [])
+        #expect(machine.daemon?.engine.problems.lasting == [])
         #expect(machine.engine.running == containers && !containers.isEmpty)
         world.expectSound()
     }
@@ -145,8 +145,8 @@ struct HealingTests {
         world.checks.isQuiet = true
         for machine in world.machines where !machine.isDaemonUp { machine.awaySince = world.now }
         world.advance(milliseconds: 8_000)
-        #expect(world.machines[place].daemon?.engine.lastingProblems == [])
+        #expect(world.machines[place].daemon?.engine.problems.lasting == [])
         world.advance(milliseconds: 8_000)
-        #expect(world.machines[place].daemon?.engine.lastingProblems == [.noQuorum])
+        #expect(world.machines[place].daemon?.engine.problems.lasting == [.noQuorum])
     }
 }

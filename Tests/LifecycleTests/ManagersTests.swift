@@ -1,3 +1,4 @@
+import Base
 import Node
 import Seeds
 import Testing
@@ -41,11 +42,11 @@ struct ManagersTests {
             machine.disk.isFull = true
             world.submit([try #require(world.state.node(id)).update(role: .manager)])
             world.advance(milliseconds: 8_000)
-            #expect(machine.daemon?.engine.storageProblem?.contains("no space left") == true)
+            #expect(machine.daemon?.engine.failure?.cause.contains("no space left") == true)
             #expect(world.state.node(id)?.manager == nil)
             machine.disk.isFull = false
             world.advance(milliseconds: 8_000)
-            #expect(machine.role == .manager && machine.daemon?.engine.storageProblem == nil)
+            #expect(machine.role == .manager && machine.daemon?.engine.failure == nil)
             let seat = try #require(world.state.node(id)?.manager?.raftID)
 
             // An earlier build has left the role of a worker beside the log.

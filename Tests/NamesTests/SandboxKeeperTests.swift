@@ -215,7 +215,10 @@ struct SandboxKeeperTests {
             world.pass(milliseconds: 1)
             #expect(world.outputs.count { if case .open = $0 { true } else { false } } == attempts)
         }
-        #expect(world.events == [] && world.keeper.sandboxes["box"]?.error == "it is busy; wait")
+        #expect(
+            world.events == []
+                && world.keeper.sandboxes["box"]?.error == Complaint("it is busy", fix: "wait")
+        )
         world.blocked = []
         world.pass(milliseconds: 2000)
         #expect(world.events == [.served("box", isAgain: true)] && world.keeper.nextWake == nil)

@@ -95,11 +95,13 @@ struct DiagnosisTests {
         }
         finds("no longer has") {
             $0 = broken;
-            $0.machine.known = [NodeProblem(.addresses, "it no longer has 192.0.2.1").finding]
+            $0.machine.known = [Problem(.lostAddress, "it no longer has 192.0.2.1").finding]
         }
         var full = broken
-        let problem = NodeProblem(fullNetwork: "network shop has 3 free addresses")
-        (full.machine.known, full.machine.lacksAddress) = ([problem.finding], problem.isLostAddress)
+        let problem = Problem(.fullNetwork, "network shop has 3 free addresses")
+        (full.machine.known, full.machine.lacksAddress) = (
+            [problem.finding], problem.kind == .lostAddress
+        )
         #expect(full.lines.count == broken.lines.count + 1, "a full network skips no probe")
         for second in [Swarm(), broken] {
             var swarm = broken
@@ -130,7 +132,7 @@ struct DiagnosisTests {
         finds("60 s behind") { $0.nodes[1].clockOffset = -60 }
         for check in [Finding.Check.firewall, .subnets, .swarm, .certificate, .quorum, .gossip] {
             finds("n1: cause. advice") {
-                $0.machine.known = [NodeProblem(check, "cause; advice").finding]
+                $0.machine.known = [Finding("", check, "cause", fix: "advice")]
             }
         }
     }
@@ -167,7 +169,7 @@ struct DiagnosisTests {
         }
         finds("7946/tcp") {
             $0[0, 1].gossipPort = .silent;
-            $0.machine.known = [NodeProblem(.gossip, "no other member answers").finding]
+            $0.machine.known = [Problem(.gossip, "no other member answers").finding]
         }
     }
 
@@ -274,7 +276,8 @@ struct DiagnosisTests {
             .compactMap { CIDR($0) }
         #expect(tables.clashes(with: routes.dropLast()) == [])
         #expect(
-            tables.clashes(with: routes).first?.reason.contains("route to 172.18.5.0/24") == true
+            tables.clashes(with: routes).first?.reason.cause.contains("route to 172.18.5.0/24")
+                == true
         )
     }
 }

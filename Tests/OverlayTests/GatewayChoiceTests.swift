@@ -33,7 +33,9 @@ struct GatewayChoiceTests {
     func objection() throws {
         var (choice, old) = (try Self.choice("10.200.0.0/16"), try #require(CIDR("172.18.0.0/16")))
         #expect(
-            choice.objection(to: old)?.contains("outside the engine's default-address-pools")
+            choice.objection(to: old)?.description.contains(
+                "outside the engine's default-address-pools"
+            )
                 == true
         )
         #expect(choice.objection(to: try #require(CIDR("10.200.3.0/24"))) == nil)
@@ -41,6 +43,6 @@ struct GatewayChoiceTests {
         #expect(choice.objection(to: old) == nil && choice.subnet(besides: []) == old)
         #expect(choice.subnet(besides: [old]) == nil)
         choice.configured = CIDR("10.9.0.0/24")
-        #expect(choice.objection(to: old)?.contains("restart the machine") == true)
+        #expect(choice.objection(to: old)?.description.contains("restart the machine") == true)
     }
 }

@@ -32,7 +32,7 @@ struct DoctorTests {
                 upstreams: [UpstreamChoice(Loopback.own(port: 5_354))]
             )
             worker.machine.routes.publish(UpstreamRoutes(defaults: [], domains: [dead]))
-            worker.machine.listed.publish([NodeProblem(.mesh, "port 80/tcp: in use; stop it")])
+            worker.machine.listed.publish([Problem(.port, "port 80/tcp: in use; stop it")])
             await worker.engine.kill(endsContainers: false)
             try await eventually {
                 try await report(on: manager).map { "\($0.text("node")):\($0.text("check"))" } == [
@@ -48,7 +48,7 @@ struct DoctorTests {
     func rejoined() async throws {
         try await TestNode.pair { manager, worker in
             try await worker.json("POST", "/swarm/leave")
-            worker.machine.listed.publish([NodeProblem(.gossip, "gossip: no other member answers")])
+            worker.machine.listed.publish([Problem(.gossip, "gossip: no other member answers")])
             #expect(try await report(on: worker).map { $0.text("check") } == ["gossip"])
             worker.machine.listed.publish([])
             try await eventually { manager.state.allNodes.contains { $0.status.state == .down } }

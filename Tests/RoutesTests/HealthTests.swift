@@ -1,3 +1,4 @@
+import Base
 import SimulatedNetworks
 import DockerWire
 import JSONWire
@@ -27,7 +28,8 @@ struct HealthTests {
             }
             try await manager.run("far")
             try await manager.run("near", on: "one")
-            worker.machine.listed.publish([NodeProblem(.vxlan, "a path is broken; mend it")])
+            let before = try await manager.json("GET", "/nodes/two")
+            worker.machine.listed.publish([Problem(.path, "a path is broken", fix: "mend it")])
             try await eventually { try shown("nodes") == [[], ["a path is broken; mend it"]] }
             #expect(try shown("services") == [["two: a path is broken; mend it"], []])
             let report = await SwarmDoctor(swarm: try manager.swarm).report()
@@ -38,6 +40,10 @@ struct HealthTests {
             try await eventually {
                 try shown("nodes") == [[], []] && shown("services") == [[], []]
             }
+            // An update with the version from before the problem is not out of sequence.
+            let target =
+                "/nodes/\(before.text("ID"))/update?version=\(before["Version"]?["Index"] ?? 0)"
+            try await manager.json("POST", target, before["Spec"])
             try await worker.json("POST", "/swarm/leave")
             try await eventually { try shown("nodes") == [[], .null] }
         }

@@ -1,4 +1,4 @@
-import Base
+package import Base
 import DequeModule
 package import SwarmCore
 
@@ -16,7 +16,7 @@ package struct ActiveNode: ~Copyable {
     package enum Input: Sendable {
         case session(NodeSession.Input)
         /// A problem with the node's certificate; nil if it is solved.
-        case trouble(String?)
+        case trouble(Complaint?)
         /// The manager has read everything on the connections that were closed.
         case closed
         case work(Work.Input)
@@ -124,7 +124,8 @@ package struct ActiveNode: ~Copyable {
     /// The address that the node has started with.
     var address: String? { member?.address }
     var isConnected: Bool { session.isOpen }
-    var trouble: String? { orders.trouble }
+    var trouble: Complaint? { orders.trouble }
+    var removal: Complaint? { orders.removal }
     var hasAssignment: Bool { orders.assignment != nil && !turn.hasTasks }
     /// Whether it is known if the node can run tasks.
     var isSettled: Bool { network.isSettled }
@@ -146,7 +147,10 @@ package struct ActiveNode: ~Copyable {
         switch work {
         case .some(let work):
             all += work.retries.map {
-                RetriedStep(subject: "\($0)", problem: NodeProblem(.node, $1, task: $0))
+                RetriedStep(
+                    subject: "\($0)",
+                    problem: Problem(.step, Complaint(sentence: $1), task: $0)
+                )
             }
         case .none: break
         }
@@ -267,9 +271,18 @@ package struct ActiveNode: ~Copyable {
             work?.handle(.isolated(isIsolated), at: now)
         case .removed(let reason):
             orders.removal =
-                "\(reason); run \"docker swarm leave --force\" here, then it can join again"
+                Complaint(
+                    "\(reason)",
+                    fix: "run \"docker swarm leave --force\" here, then it can join again"
+                )
             outputs.append(
-                .log(NodeLog(.warning, "this node stops all of its tasks", why: orders.removal))
+                .log(
+                    NodeLog(
+                        .warning,
+                        "this node stops all of its tasks",
+                        why: orders.removal?.description
+                    )
+                )
             )
             var nothing = AssignmentChange()
             nothing.isComplete = true

@@ -1,3 +1,4 @@
+import SwarmCore
 package import Base
 
 /// What a node finds of its addresses on the machine.
@@ -51,11 +52,11 @@ struct AddressWatch: Sendable {
     }
 
     /// One problem for each lost address; `managers` is their number in the swarm.
-    func problems(of member: Member, managers: Int) -> [NodeProblem] {
+    func problems(of member: Member, managers: Int) -> [Problem] {
         if firstWay == nil { return [] }
         return member.localAddresses.filter { !last.present.contains($0) }.map { lost in
             let repair = repair(of: member, lost, managers: managers)
-            return NodeProblem(.addresses, "this node no longer has the address \(lost); \(repair)")
+            return Problem(.lostAddress, "this node no longer has the address \(lost)", fix: repair)
         }
     }
 

@@ -17,7 +17,7 @@ extension Assignment {
     }
 
     /// The problem with its network's name in place of the id.
-    package func describe(_ problem: OverlayProblem) -> String {
+    package func describe(_ problem: OverlayProblem) -> Complaint {
         guard case .network(let id) = problem.subject,
             let network = NetworkID("\(id)").flatMap({ networks[$0] })
         else { return "\(problem)" }

@@ -60,9 +60,9 @@ package struct NodeOrders: Sendable {
     /// Whether managers may have replaced the node's tasks, since it reaches none of them.
     package var isIsolated = false
     /// Why the node is no longer a member.
-    package var removal: String?
+    package var removal: Complaint?
     /// Why the node has no session with a manager.
-    package var trouble: String?
+    package var trouble: Complaint?
 
     package init() {}
 }

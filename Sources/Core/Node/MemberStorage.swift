@@ -15,7 +15,7 @@ struct MemberStorage {
     /// The root and the issuer of the stored certificate.
     var tls: NodeDescription.TLS?
     /// Why the last write failed.
-    private(set) var problem: String?
+    private(set) var problem: Complaint?
     private(set) var nextAttempt = Moment.distantFuture
 
     /// Notes the result of a write; returns a line for the log if it is news.
@@ -26,7 +26,10 @@ struct MemberStorage {
             return old.map { _ in NodeLog(.info, "the node's certificate and address are stored") }
         }
         let text = "cannot store the node's new certificate or address"
-        problem = "\(text): \(fault); free space in the state directory, or check its disk"
+        problem = Complaint(
+            "\(text): \(fault)",
+            fix: "free space in the state directory, or check its disk"
+        )
         nextAttempt = now.advanced(milliseconds: NodeLifecycle.Rules.retry)
         return problem == old ? nil : NodeLog(.error, "\(text); trying again", why: "\(fault)")
     }

@@ -313,11 +313,11 @@ package struct NetworkUpkeep: Sendable {
     /// What is tried again; the node's facts have the causes that keep it from running tasks.
     func retries(_ assignment: Assignment) -> [RetriedStep] {
         let gossip = lanes.gossip.fault.map {
-            RetriedStep(subject: "gossip", problem: NodeProblem(.gossip, "\($0)"))
+            RetriedStep(subject: "gossip", problem: Problem(.gossip, "\($0)"))
         }
         return [gossip].compactMap { $0 }
             + problems.filter { !isBlocked || ![.node, .gateway].contains($0.subject) }.map {
-                let problem = NodeProblem(.firewall, assignment.describe($0))
+                let problem = Problem(.firewall, assignment.describe($0))
                 return RetriedStep(subject: "\($0.subject)", problem: problem)
             }
     }

@@ -58,7 +58,7 @@ package struct JoinSwarm: Hashable, Sendable {
 }
 
 /// Why a command or a step failed, for the operator.
-package struct NodeFault: Error, Hashable, CustomStringConvertible {
+package struct NodeFault: Error, Hashable, Complaining {
     package enum Kind: Hashable, Sendable {
         /// The request is wrong.
         case invalid
@@ -71,11 +71,15 @@ package struct NodeFault: Error, Hashable, CustomStringConvertible {
     }
 
     package let kind: Kind
-    package let description: String
+    package let complaint: Complaint
 
     package init(_ kind: Kind, _ description: String) {
-        self.kind = kind
-        self.description = description
+        self.init(kind, complaint: Complaint(stringLiteral: description))
+    }
+
+    /// Keeps the fix of a cause that may become a problem.
+    package init(_ kind: Kind, complaint: Complaint) {
+        (self.kind, self.complaint) = (kind, complaint)
     }
 
     static let isMember = NodeFault(

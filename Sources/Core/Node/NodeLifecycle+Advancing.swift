@@ -54,7 +54,10 @@ extension NodeLifecycle {
             let view = manager?.view
             if view?.isLeading == true { return begin(.apply(commands)) }
             guard view?.failure != nil || isDue(limit, at: now) else { return false }
-            let fault = NodeFault(.failed, view?.failure ?? "timeout while starting the manager")
+            let fault = NodeFault(
+                .failed,
+                complaint: view?.failure ?? "timeout while starting the manager"
+            )
             leave(replies: [(id, fault)], at: now)
             return true
         case .storing(let member): return begin(.store(member))
@@ -85,7 +88,7 @@ extension NodeLifecycle {
     private mutating func tend(_ member: Member, at now: Moment) -> Bool {
         guard let view = manager?.view else { return false }
         if let failure = view.failure {
-            log(.error, "this manager stopped; restarting it", why: failure)
+            log(.error, "this manager stopped; restarting it", why: "\(failure)")
             phase = .manager(member, .starting)
             problem = failure
             steps.notBefore = now.advanced(milliseconds: pause.next(at: now))

@@ -55,7 +55,7 @@ extension NodeLifecycle {
             node?.handle(.session(.prefer(address)), at: now)
             wait(id, for: .connected, at: now)
         case (.awaitLock(let version), .manager): wait(id, for: .locked(version), at: now)
-        case (.reconnect, .failed(_, let why)): throw NodeFault(.failed, why)
+        case (.reconnect, .failed(_, let why)): throw NodeFault(.failed, complaint: why)
         case (.reconnect, _), (.awaitLock, _): throw .isBusy
         }
     }

@@ -148,7 +148,7 @@ extension NodeLifecycle {
         case (.leaving, .releaseContainers): enter(.removingTasks, at: now)
         case (.leaving, .startRemoval): enter(.stopping, at: now)
         case (.leaving(_, let departure), .clear):
-            phase = .failed(nil, fault.description)
+            phase = .failed(nil, fault.complaint)
             for reply in departure.replies { put(.reply(reply.command, reply.fault ?? fault)) }
         default: break
         }
@@ -163,14 +163,14 @@ extension NodeLifecycle {
     /// A swarm that cannot be continued does not keep the daemon from answering names.
     private mutating func giveUp(_ member: Member?, _ fault: NodeFault) {
         log(.error, "cannot resume this node's swarm", why: fault.description)
-        phase = .failed(member, fault.description)
+        phase = .failed(member, fault.complaint)
     }
 
     /// Repeats the step after a pause; each cause is logged once.
     private mutating func retry(_ text: String?, _ fault: NodeFault, at now: Moment) {
         steps.notBefore = now.advanced(milliseconds: Rules.retry)
-        guard let text, problem != fault.description else { return }
+        guard let text, problem != fault.complaint else { return }
         log(.error, text, why: fault.description)
-        problem = fault.description
+        problem = fault.complaint
     }
 }

@@ -24,7 +24,7 @@ extension NodeLifecycle {
         case recovering(CommandID, Member, NewSwarm?)
         case leaving(NodeID?, Departure)
         /// The stored swarm cannot be continued; its files stay.
-        case failed(Member?, String)
+        case failed(Member?, Complaint)
         case stopping(CommandID)
         case stopped
     }
@@ -78,6 +78,8 @@ extension NodeLifecycle {
         case node(ActiveNode.Input)
         /// The manager has applied an entry, or its leader has changed.
         case managerChanged
+        /// The answer to `observe`.
+        case observed([Problem])
         /// The answer to `lookAtManager`.
         case manager(ManagerView)
         /// The end of `manage`; false if a part of it has failed.
@@ -95,6 +97,8 @@ extension NodeLifecycle {
         case renew(Member)
         case node(ActiveNode.Output)
         case lookAtManager
+        /// Ask the machine and the running parts for their problems, and answer with `observed`.
+        case observe
         /// Do this in order, and answer with `managed`.
         case manage(UInt64, [ManagerUpkeep.Chore])
         case configure(ManagerUpkeep.Setting)
@@ -166,9 +170,9 @@ package struct ManagerView: Sendable {
     /// Another log that has this manager's place among its members.
     package var invitation: ClusterIdentity?
     /// Why it has stopped by itself, such as on a full disk.
-    package var failure: String?
+    package var failure: Complaint?
     /// Why other managers refuse its connections.
-    package var complaints: [String] = []
+    package var complaints: [(RaftID, Complaint)] = []
     /// The newest rules that this build knows.
     package var rules = RulesVersion.newest
 

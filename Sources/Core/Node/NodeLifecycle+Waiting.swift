@@ -52,7 +52,12 @@ extension NodeLifecycle {
                 (waiter.isReadingLog, waiter.limit) = (isReadingLog, isReadingLog ? latest : usual)
             }
             if case .failed(_, let why) = phase {
-                put(.reply(waiter.command, waiter.goal == .started ? nil : NodeFault(.failed, why)))
+                put(
+                    .reply(
+                        waiter.command,
+                        waiter.goal == .started ? nil : NodeFault(.failed, complaint: why)
+                    )
+                )
             } else if isReached(waiter.goal) {
                 put(.reply(waiter.command, nil))
             } else if waiter.limit <= now {
@@ -102,7 +107,7 @@ extension NodeLifecycle {
                 "the manager has the swarm's state, but did not start: \(problem ?? "timeout")"
             )
         case .connected:
-            NodeFault(.unavailable, ask({ $0.trouble }) ?? "no manager answered in time")
+            NodeFault(.unavailable, complaint: ask({ $0.trouble }) ?? "no manager answered in time")
         case .locked:
             NodeFault(
                 .failed,

@@ -16,7 +16,7 @@ import SwarmCore
 package struct NodeLifecycle: ~Copyable, Engine {
     package internal(set) var phase = Phase.starting
     /// Why a node with a manager's certificate has no running manager.
-    package internal(set) var problem: String?
+    package internal(set) var problem: Complaint?
     /// The session, the tasks and the networks, while they run.
     var node: ActiveNode?
     /// The manager, while it runs.
@@ -25,7 +25,7 @@ package struct NodeLifecycle: ~Copyable, Engine {
     var hasLog = false
     var storage = MemberStorage()
     var addresses = AddressWatch()
-    private var lasting = LastingProblems()
+    private(set) var tracker = ProblemTracker()
     var steps = Steps()
     var waiters: [Waiter] = []
     var pause: RestartPause
@@ -52,18 +52,6 @@ package struct NodeLifecycle: ~Copyable, Engine {
         pause = RestartPause(at: now)
     }
 
-    /// Why the node's newest certificate is not on disk; nil if it is.
-    package var storageProblem: String? { storage.problem }
-
-    /// What has been retried for ten seconds, with its cause.
-    package var lastingProblems: [NodeProblem] { node == nil ? [] : lasting.all }
-
-    /// The node's addresses that the machine no longer has, each with its repair.
-    package var lostAddresses: [NodeProblem] {
-        guard let member = phase.activeMember, node != nil else { return [] }
-        return addresses.problems(of: member, managers: ask { $0.managers.count } ?? 0)
-    }
-
     // MARK: Engine
 
     package mutating func handle(_ input: consuming Input, at now: Moment) {
@@ -87,11 +75,15 @@ package struct NodeLifecycle: ~Copyable, Engine {
         case .node(.facts(var facts)):
             // Managers retire the old root once each node has told them of its new certificate.
             if storage.problem == nil { storage.tls = facts.tls }
-            facts.tls = storage.tls
+            (facts.tls, facts.problems) = (storage.tls, tracker.report)
             node?.handle(.facts(facts), at: now)
-            lasting.look(at: retries, now)
+            tracker.note(retries, at: now)
+            if tracker.beginObservation(at: now) { put(.observe) }
             if let seen = facts.addresses { follow(seen) }
         case .node(let input): node?.handle(input, at: now)
+        case .observed(let found):
+            tracker = problems
+            tracker.endObservation(found)
         case .managerChanged: manager?.noteChange()
         case .manager(let view):
             let demotesOthers = waiters.contains { $0.goal == .alone }
@@ -127,20 +119,6 @@ package struct NodeLifecycle: ~Copyable, Engine {
 
     package mutating func next() -> Output? { outputs.popFirst() }
 
-    private var retries: [RetriedStep] {
-        var all = ask { $0.retries } ?? []
-        // A worker's trouble with its session is shown at once; a manager's comes with each election.
-        guard let view = manager?.view else { return all }
-        all += view.complaints.map { RetriedStep(subject: $0, problem: NodeProblem(.swarm, $0)) }
-        if view.leader == nil {
-            all.append(RetriedStep(subject: "leader", problem: .noQuorum))
-        } else if let trouble = ask({ $0.trouble }) {
-            let problem = NodeProblem(.managerPort, "swarm: \(trouble)")
-            all.append(RetriedStep(subject: "session", problem: problem))
-        }
-        return all
-    }
-
     /// Reads from the node that runs; optional chaining would consume it.
     func ask<Answer>(_ question: (borrowing ActiveNode) -> Answer?) -> Answer? {
         switch node {
@@ -159,6 +137,7 @@ package struct NodeLifecycle: ~Copyable, Engine {
         takeOutputs()
         steps.due = .distantFuture
         while steps.running == nil, advance(at: now) { takeOutputs() }
+        if node == nil { tracker = ProblemTracker() }
         answerWaiters(at: now)
     }
 

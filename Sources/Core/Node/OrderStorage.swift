@@ -1,3 +1,4 @@
+import SwarmCore
 import Base
 
 /// Whether the node's orders on disk are the current ones, and when to write them again.
@@ -5,7 +6,7 @@ struct OrderStorage: Sendable {
     private static let retryMilliseconds: UInt64 = 5_000
 
     /// Why a write has failed since the last complete one.
-    private(set) var problem: NodeProblem?
+    private(set) var problem: Problem?
     private(set) var nextAttempt = Moment.distantFuture
 
     /// Notes a failed write, or with nil a complete one; returns a line for the log if it is news.
@@ -16,9 +17,10 @@ struct OrderStorage: Sendable {
             return hadProblem ? NodeLog(.info, "the node's tasks are stored again") : nil
         }
         let text = "the node's tasks are not stored"
-        problem = NodeProblem(
+        problem = Problem(
             .disk,
-            "\(text): \(fault); free space in the state directory, or check its disk"
+            "\(text): \(fault)",
+            fix: "free space in the state directory, or check its disk"
         )
         nextAttempt = min(nextAttempt, now.advanced(milliseconds: Self.retryMilliseconds))
         let effect = "after a restart it waits for a manager"

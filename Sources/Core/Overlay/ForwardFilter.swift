@@ -70,7 +70,7 @@ package struct ForwardFilter: Hashable, Sendable {
     }
 
     /// Which of the administrator's rules cannot hold for the gateway bridge, and what to do.
-    func problem(of gateway: GatewayBridge) -> String? { user?.problem(of: gateway) }
+    func problem(of gateway: GatewayBridge) -> Complaint? { user?.problem(of: gateway) }
 
     /// What leads to exactly the rules that a node with or without a gateway bridge needs.
     ///

@@ -59,27 +59,40 @@ package struct GatewayChoice: Hashable, Sendable {
     }
 
     /// Why there is no subnet, and what to do.
-    package var shortage: String {
+    package var shortage: Complaint {
         if let configured {
             return
-                "overlay.gatewaySubnet \(configured) overlaps a route or a network of the engine; choose another"
+                Complaint(
+                    "overlay.gatewaySubnet \(configured) overlaps a route or a network of the engine",
+                    fix: "choose another"
+                )
         }
         return enginePools.isEmpty
             ? "no private subnet is left: remove a route to 172.16.0.0/12, or set overlay.gatewaySubnet"
-            : "the engine's default-address-pools have no free subnet; add a pool, or set overlay.gatewaySubnet"
+            : Complaint(
+                "the engine's default-address-pools have no free subnet",
+                fix: "add a pool, or set overlay.gatewaySubnet"
+            )
     }
 
     /// What is wrong with the subnet that the bridge has, and what to do; nil if nothing is.
-    package func objection(to subnet: CIDR) -> String? {
+    package func objection(to subnet: CIDR) -> Complaint? {
         let has = "the gateway bridge has \(subnet)"
         if let configured {
             return configured == subnet
-                ? nil : "\(has), and overlay.gatewaySubnet is \(configured); restart the machine"
+                ? nil
+                : Complaint(
+                    "\(has), and overlay.gatewaySubnet is \(configured)",
+                    fix: "restart the machine"
+                )
         }
         if enginePools.isEmpty || enginePools.contains(where: { $0.base.contains(subnet) }) {
             return nil
         }
-        return "\(has), outside the engine's default-address-pools; set overlay.gatewaySubnet to "
-            + "a free subnet and restart the machine, or to \(subnet) to keep it"
+        return Complaint(
+            "\(has), outside the engine's default-address-pools",
+            fix:
+                "set overlay.gatewaySubnet to a free subnet and restart the machine, or to \(subnet) to keep it"
+        )
     }
 }

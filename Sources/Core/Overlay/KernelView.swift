@@ -1,4 +1,4 @@
-import Base
+package import Base
 
 /// What the kernel shows of the node's networks.
 ///
@@ -18,7 +18,7 @@ package struct KernelView: Hashable, Sendable {
     /// Nil without iptables.
     package var forwardFilter: ForwardFilter?
     /// Why iptables cannot be read, although it is installed.
-    package var forwardFilterProblem: String?
+    package var forwardFilterProblem: Complaint?
     /// Nil unless firewalld runs.
     package var zones: FirewallZones?
     package var host = HostSettings()

@@ -1,4 +1,4 @@
-import Base
+package import Base
 
 /// Every leg that the tables describe, with its names and addresses.
 ///
@@ -62,7 +62,7 @@ struct OverlayLayout {
                 for leg in legs { ports[PortKey(place: leg.place, port: leg.port)] = leg }
                 containers.append((container, legs))
             } catch {
-                problems.append(OverlayProblem(.container(container.id), error.description))
+                problems.append(OverlayProblem(.container(container.id), "\(error)"))
             }
             known.insert(container.id)
         }
@@ -185,14 +185,14 @@ enum OverlayFault: Error, Hashable, CustomStringConvertible {
 }
 
 /// Why something that the tables describe is not in the kernel.
-package struct OverlayProblem: Error, Hashable, Sendable, CustomStringConvertible {
+package struct OverlayProblem: Error, Hashable, Sendable, Complaining {
     package let subject: OverlaySubject
-    package let reason: String
+    package let reason: Complaint
 
-    package init(_ subject: OverlaySubject, _ reason: String) {
+    package init(_ subject: OverlaySubject, _ reason: Complaint) {
         self.subject = subject
         self.reason = reason
     }
 
-    package var description: String { "\(subject): \(reason)" }
+    package var complaint: Complaint { "\(subject): \(reason)" }
 }

@@ -19,8 +19,10 @@ extension OverlayTables {
                     }
                     return OverlayProblem(
                         .network(network.id),
-                        "its subnet \(subnet) hides this node's route to \(route) from its containers;"
-                            + " create it again with another --subnet"
+                        Complaint(
+                            "its subnet \(subnet) hides this node's route to \(route) from its containers",
+                            fix: "create it again with another --subnet"
+                        )
                     )
                 }
             }
@@ -39,8 +41,11 @@ extension OverlayTables {
             route in
             OverlayProblem(
                 .gateway,
-                "its subnet \(own.subnet) hides this node's route to \(route) from its containers;"
-                    + " remove the route, or restart the machine with it, so that the bridge moves"
+                Complaint(
+                    "its subnet \(own.subnet) hides this node's route to \(route) from its containers",
+                    fix:
+                        "remove the route, or restart the machine with it, so that the bridge moves"
+                )
             )
         }
     }

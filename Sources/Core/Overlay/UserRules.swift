@@ -37,7 +37,7 @@ struct UserRules: Hashable, Sendable {
     }
 
     /// Names a rule for Docker's gateway bridge that has no counterpart for Waggle's.
-    func problem(of gateway: GatewayBridge) -> String? {
+    func problem(of gateway: GatewayBridge) -> Complaint? {
         let (docker, own) = (
             Bridge(name: Self.dockerBridge, subnet: dockerSubnet),
             Bridge(name: GatewayBridge.name, subnet: gateway.address.subnet)
@@ -48,9 +48,10 @@ struct UserRules: Hashable, Sendable {
         }
         guard let first = missing.first else { return nil }
         let more = missing.count > 1 ? " and \(missing.count - 1) more" : ""
-        return "the rule \"\(first.joined(separator: " ").prefix(200))\"\(more) only matches "
-            + "Docker's gateway bridge, so ports may be open; add the same for \(own.name) "
-            + "(\(gateway.address.subnet)), or delete it"
+        return Complaint(
+            "the rule \"\(first.joined(separator: " ").prefix(200))\"\(more) only matches Docker's gateway bridge, so ports may be open",
+            fix: "add the same for \(own.name) (\(gateway.address.subnet)), or delete it"
+        )
     }
 
     private struct Bridge {

@@ -1,4 +1,4 @@
-import Base
+package import Base
 import Configuration
 import Containers
 import HTTPAPI
@@ -8,13 +8,13 @@ import NameServer
 import Names
 
 /// An error that prevents a start or a reload, as one line with a remedy.
-package struct StartupError: Error, CustomStringConvertible, Sendable {
-    package let description: String
+package struct StartupError: Error, Complaining, Sendable {
+    package let complaint: Complaint
     /// Whether the configuration is at fault (exit status 2) or the host (1).
     package let isConfiguration: Bool
 
-    init(_ description: String, isConfiguration: Bool = false) {
-        self.description = description
+    init(_ cause: String, fix: String = "", isConfiguration: Bool = false) {
+        complaint = Complaint("\(cause)", fix: fix)
         self.isConfiguration = isConfiguration
     }
 }

@@ -1,3 +1,4 @@
+import SwarmCore
 import NodeRuntime
 import Tasks
 import Agent

@@ -29,10 +29,8 @@ package final class NodeDriver: Sendable {
     package struct Status: Sendable {
         package var phase = NodeLifecycle.Phase.starting
         /// Why its manager does not run, or its certificate is not stored.
-        var problem: String?
-        /// What has been retried for ten seconds.
-        var lasting: [NodeProblem] = []
-        var lostAddresses: [NodeProblem] = []
+        var failure: Complaint?
+        var problems = ProblemTracker()
         var manager: SwarmManager?
         package var parts: NodeParts?
     }
@@ -52,6 +50,7 @@ package final class NodeDriver: Sendable {
 
     /// What the node does for the calls of managers.
     package let calls = CallServer()
+    let sources: ProblemSources
     private let inbox: Inbox<Post>
     let published = Watched(Status())
 
@@ -61,9 +60,11 @@ package final class NodeDriver: Sendable {
         let poller = Mutex<Poller?>(try Poller())
         try poller.withLock { try $0?.add(inbox.signal.raw, token: 0, for: .read) }
         self.inbox = inbox
+        sources = ProblemSources(machine: machine, folder: settings.folder)
         let steps = NodeSteps(
             settings: settings,
             machine: machine,
+            sources: sources,
             calls: calls,
             inbox: inbox,
             logger: logger,

@@ -75,16 +75,16 @@ struct NodeLoop: ~Copyable {
         }
     }
 
-    private mutating func publish() {
-        published.publish(
-            NodeDriver.Status(
-                phase: engine.phase,
-                problem: engine.problem ?? engine.storageProblem,
-                lasting: engine.lastingProblems,
-                lostAddresses: engine.lostAddresses,
-                manager: manager,
-                parts: node?.parts
-            )
+    private mutating func publish() { published.publish(status()) }
+
+    /// Reading an optional that cannot be copied needs `mutating`.
+    private mutating func status() -> NodeDriver.Status {
+        NodeDriver.Status(
+            phase: engine.phase,
+            failure: engine.failure,
+            problems: engine.problems,
+            manager: manager,
+            parts: node?.parts
         )
     }
 
@@ -138,6 +138,10 @@ struct NodeLoop: ~Copyable {
             case .store(let member): store(member)
             case .renew(let member): renew(member)
             case .node(let output): execute(output)
+            case .observe:
+                Task { [steps, status = status()] in
+                    steps.inbox.post(.input(.observed(await steps.sources.observe(status))))
+                }
             case .lookAtManager:
                 guard let manager else { continue }
                 var view = manager.look()

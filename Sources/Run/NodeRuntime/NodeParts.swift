@@ -1,3 +1,4 @@
+package import Base
 package import Transfers
 package import Agent
 import DockerWire
@@ -5,7 +6,7 @@ import LinuxSystem
 import Tasks
 import Node
 import NodeStore
-import SwarmCore
+package import SwarmCore
 import Waiting
 
 /// The agent and the networks of a running node, and the tasks in which they work.
@@ -15,8 +16,6 @@ package final class NodeParts: Sendable {
     package let agent: Agent?
     package var images: ImageStore { node.containers.images }
     package var volumes: NodeVolumes { node.containers.volumes }
-    /// The node's list, for its managers.
-    let problems = Watched<ProblemList?>(nil)
     private let machine: any Machine
     private let own: DockerNode.Machine
     private let jobs: AsyncStream<NetworkUpkeep.Job>.Continuation
@@ -76,11 +75,17 @@ package final class NodeParts: Sendable {
     }
 
     /// Why this node cannot run tasks; nil if it can, or if it is meant to run none.
-    package var problem: String? {
+    package var obstacle: (kind: Problem.Kind, cause: Complaint)? {
+        guard let agent else { return nil }
+        if let cause = agent.status.problem { return (.noEngine, cause) }
+        if let cause = machine.networkFailure { return (.noNetworking, cause) }
         // A task that is not stored would be stopped at the next start of the daemon.
-        agent.flatMap {
-            $0.status.problem ?? machine.networkFailure ?? DiskSpace.problem(of: stateDirectory)
-        }
+        return DiskSpace.problem(of: stateDirectory).map { (.noDisk, $0) }
+    }
+
+    var problems: [Problem] {
+        let stop = obstacle.map { Problem($0.kind, "this node cannot run tasks: \($0.cause)") }
+        return [stop, node.orders.value.assignment?.gateProblem].compactMap(\.self)
     }
 
     var facts: NodeFacts {
@@ -91,7 +96,6 @@ package final class NodeParts: Sendable {
         known.engine = EngineClient.baseDescription
         known.level = .current
         var facts = NodeFacts(machine: known)
-        facts.problems = problems.value
         facts.whole = agent == nil ? own.description : agent?.status.description
         if var whole = facts.whole {
             whole.level = .current
@@ -100,7 +104,7 @@ package final class NodeParts: Sendable {
             facts.whole = whole
         }
         facts.addresses = node.member.flatMap { try? MachineAddresses(of: $0) }
-        facts.problem = agent == nil ? EngineLink.absent : problem
+        facts.problem = agent == nil ? EngineLink.absent : obstacle?.cause.description
         return facts
     }
 }
@@ -110,10 +114,10 @@ extension DiskSpace {
     private static let freeBytesMin: UInt64 = 1 << 20
 
     /// Why a node cannot store what it is given; nil if it can.
-    static func problem(of stateDirectory: String) -> String? {
+    static func problem(of stateDirectory: String) -> Complaint? {
         guard let space = try? DiskSpace(of: stateDirectory), space.usable < freeBytesMin else {
             return nil
         }
-        return "the disk of \(stateDirectory) is full; free space there"
+        return Complaint("the disk of \(stateDirectory) is full", fix: "free space there")
     }
 }

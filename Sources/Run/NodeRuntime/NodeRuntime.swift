@@ -20,9 +20,7 @@ package final class NodeRuntime: Sendable {
     package let settings: NodeSettings
     package let machine: any Machine
     package let logger: Logger
-    package let zone = ZoneService()
     package let driver: NodeDriver
-    private let reports = Mutex<Task<Void, Never>?>(nil)
     /// The swarm's root as nodes report theirs; OpenSSL needs longer to read it than a request.
     private let authority = Mutex<(cluster: Shared<Cluster>, root: NodeDescription.TLS?)?>(nil)
 
@@ -32,6 +30,7 @@ package final class NodeRuntime: Sendable {
         driver = try NodeDriver(settings, machine: machine, logger: logger)
     }
 
+    package var zone: ZoneService { driver.sources.zone }
     package var engine: EngineLink { settings.engine }
     /// Nil unless a manager runs here.
     package var manager: SwarmManager? { driver.status.manager }
@@ -73,7 +72,6 @@ package final class NodeRuntime: Sendable {
 
     /// Continues the swarm that this node is in; `createsSwarm`: or creates one.
     package func begin(createsSwarm: Bool) async {
-        reports.withLock { $0 = Task { await reportProblems() } }
         do throws(NodeFault) {
             try await driver.run(.start)
             if createsSwarm, case .inactive = driver.status.phase {
@@ -89,12 +87,19 @@ package final class NodeRuntime: Sendable {
 
     /// Ends this node's part; its containers keep running.
     package func end() async {
-        reports.withLock { $0.take() }?.cancel()
         // It is only refused after an earlier one.
         try? await driver.run(.stop)
     }
 
     // MARK: What this node knows
+
+    /// Everything that is wrong on this node, each once.
+    ///
+    /// `isThorough`: whether to read the machine's routes now; otherwise they may be ten seconds old.
+    package func problems(isThorough: Bool = false) async -> [Problem] {
+        let observed = await driver.sources.observe(driver.status, isThorough: isThorough)
+        return driver.status.problems.list(with: observed) + (manager?.state.problems ?? [])
+    }
 
     /// For the descriptions of this node's containers.
     package var containers: LocalContainers {
@@ -112,7 +117,7 @@ package final class NodeRuntime: Sendable {
         let engine = await engine.look()
         var node = membership()
         node.machine.engineVersion = engine.version
-        node.machine.engineProblem = engine.problem
+        node.machine.engineProblem = engine.problem?.description ?? ""
         node.machine.engineHeaders = engine.features
         return node
     }
@@ -128,16 +133,20 @@ package final class NodeRuntime: Sendable {
         if let member = status.phase.activeMember {
             node.id = member.id
             node.address = member.host.map { "\($0)" } ?? member.address
-            node.taskProblem = status.parts?.problem ?? ""
-            node.diskProblem = status.manager?.diskProblem ?? ""
+            node.taskProblem = status.parts?.obstacle?.cause.description ?? ""
         }
+        let obstacle = status.phase.obstacle(
+            removal: orders.removal,
+            failure: status.failure,
+            manager: status.manager?.view
+        )
+        if let obstacle { node.membership = .pending("\(obstacle)") }
         switch status.phase {
-        case .inactive: break
         case .locked(let member, _):
             node.membership = .locked
             node.address = member.host.map { "\($0)" } ?? member.address
         case .worker:
-            node.membership = orders.removal.map { .pending($0) } ?? .worker
+            if obstacle == nil { node.membership = .worker }
             node.managers = (orders.swarm?.managers ?? []).map { other in
                 .init(
                     id: other.node,
@@ -146,43 +155,20 @@ package final class NodeRuntime: Sendable {
                     isReachable: orders.trouble == nil
                 )
             }
-            node.problem = orders.trouble ?? status.problem ?? ""
-        case .manager: describe(status, removal: orders.removal, in: &node)
-        case .starting, .stopping, .stopped:
-            node.membership = .pending("the daemon is starting or stopping")
-        case .creating: node.membership = .pending("the swarm is being created")
-        case .joining: node.membership = .pending("the node is joining a swarm")
-        case .restoring: node.membership = .pending("the swarm is being restored")
-        case .recovering: node.membership = .pending("the swarm continues with this manager alone")
-        case .leaving: node.membership = .pending("the node is leaving its swarm")
-        case .failed(_, let why): node.membership = .pending(why)
+            node.problem = (orders.trouble ?? status.failure)?.description ?? ""
+        case .manager:
+            guard obstacle == nil, let manager = status.manager else { break }
+            (node.membership, node.managers) = (.manager, manager.members)
+            node.problem =
+                (orders.removal ?? manager.exclusion ?? status.failure)?.description ?? ""
+            node.authority = manager.state.cluster.flatMap(root)
+        default: break
         }
         return node
     }
 
-    private func describe(_ status: NodeDriver.Status, removal: String?, in node: inout DockerNode)
-    {
-        // What a manager knew when it failed may be wrong by now.
-        guard let manager = status.manager, manager.failure == nil else {
-            let failure = status.manager?.failure.map { "\($0)" }
-            node.membership = .pending(
-                removal ?? failure ?? status.problem ?? "the manager is being prepared"
-            )
-            return
-        }
-        guard manager.hasState else {
-            node.membership = .pending(
-                removal
-                    ?? "this manager has not received the swarm's state yet; the leader has to reach it at "
-                    + (status.phase.activeMember?.address ?? "")
-            )
-            return
-        }
-        node.membership = .manager
-        node.managers = manager.members
-        node.problem = removal ?? manager.problem ?? status.problem ?? ""
-        guard let cluster = manager.state.cluster else { return }
-        node.authority = authority.withLock { known in
+    private func root(of cluster: Shared<Cluster>) -> NodeDescription.TLS? {
+        authority.withLock { known in
             if known?.cluster !== cluster {
                 known = (cluster, try? NodeDescription.TLS(cluster.value.rootCA))
             }

@@ -23,6 +23,7 @@ struct NodeSteps: Sendable {
 
     let settings: NodeSettings
     let machine: any Machine
+    let sources: ProblemSources
     let calls: CallServer
     let inbox: Inbox<NodeDriver.Post>
     let logger: Logger
@@ -176,7 +177,7 @@ struct NodeSteps: Sendable {
         _ = try addresses(SwarmAddress.standardListener)
         // So is a full disk: each attempt would leave a dead node, with an address on `ingress`.
         if let problem = DiskSpace.problem(of: folder.stateDirectory) {
-            throw NodeFault(.failed, problem)
+            throw NodeFault(.failed, complaint: problem)
         }
         try await machine.check()
         let joined = try await JoinCall.join(
@@ -252,6 +253,7 @@ extension NodeFault {
             JoinFault.refused:
             self.init(.invalid, "\(error)")
         case is JoinFault: self.init(.unavailable, "\(error)")
+        case let error as any Complaining: self.init(.failed, complaint: error.complaint)
         default: self.init(.failed, "\(error)")
         }
     }

@@ -4,8 +4,8 @@ package import DockerWire
 package import HTTPAPI
 package import JSONWire
 import Names
-package import Node
-import SwarmCore
+import Node
+package import SwarmCore
 import Synchronization
 import Waiting
 
@@ -19,8 +19,8 @@ package final class ZoneService: Sendable {
     package init() {}
 
     /// Empty unless clients cannot reach the zone.
-    package var problems: [NodeProblem] {
-        keeper.withLock { $0?.problem }.map { [NodeProblem(.node, $0)] } ?? []
+    package var problems: [Problem] {
+        keeper.withLock { $0?.problem }.map { [Problem(.zone, $0)] } ?? []
     }
 
     /// Follows the configuration until its task is cancelled.
@@ -91,7 +91,7 @@ package final class ZoneService: Sendable {
                 (error as? SystemError)?.isAddressInUse == true
                 ? "free that port, or set dns.external.listen"
                 : "set dns.external.listen to an address of this machine"
-            post(.served(failure: "\(error); \(advice)"))
+            post(.served(failure: Complaint("\(error)", fix: advice)))
         }
         machine.announce(isZoneClosed: !problems.isEmpty)
     }

@@ -200,7 +200,7 @@ extension NodeRuntime {
             node.routes = await routes()
         }
         if request.route == .info {
-            node.problems = await problems(of: node, isThorough: false).map(\.text)
+            node.problems = await problems().filter { !$0.kind.stopsTasks }.map(\.text)
         }
         node.image = try await image(for: request, in: state)
         return node

@@ -25,7 +25,7 @@ extension ServiceRoutes {
         }
         if id != "" { json["openNode"] = overview.details(ofNode: id) }
         // The page shows an outdated state without a leader, and says so at once.
-        let listed = await swarm.problems(of: node, isThorough: false).filter { $0 != .noQuorum }
+        let listed = await swarm.problems().filter { $0.kind != .quorum }
         json["problems"] = .strings(((node.hasLeader ? [] : [.noQuorum]) + listed).map(\.text))
         json["swarmProblems"] = .strings(shortfalls.map(\.text))
         return json

@@ -1,3 +1,4 @@
+package import Base
 import FoundationEssentials
 package import Agent
 import DockerWire
@@ -180,11 +181,13 @@ package final class Gates: Sendable {
         if let failure { throw TaskRefusal(description: Self.commandFailure + failure) }
     }
 
-    /// One sentence for each waiting container that this node has no record of.
-    package var problems: [String] {
+    /// One for each waiting container that this node has no record of.
+    package var problems: [Complaint] {
         strays.withLock { $0 }.map { name in
-            "container \(name) waits for networks of a swarm that this node does not know it on; "
-                + "create it again through Waggle's socket"
+            Complaint(
+                "container \(name) waits for networks of a swarm that this node does not know it on",
+                fix: "create it again through Waggle's socket"
+            )
         }
     }
 

@@ -55,7 +55,7 @@ struct TaskConnections: TaskHost {
     }
 
     func checkStart(_ task: SwarmTask, _ engine: EngineClient) async throws {
-        if !task.isAttachment, own.folder.isHeld { throw TaskNotReady(SwarmFolder.holdReason) }
+        if !task.isAttachment, own.folder.isHeld { throw TaskNotReady("\(SwarmFolder.holdReason)") }
         try await own.volumes.check(task, engine)
     }
 

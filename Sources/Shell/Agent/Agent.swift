@@ -1,3 +1,4 @@
+package import Base
 import HTTPClient
 import LinuxSystem
 package import SwarmCore
@@ -15,7 +16,7 @@ package final class Agent: Sendable {
         /// What managers learn of the node; nil until the engine has answered.
         package var description: NodeDescription?
         /// Why the engine runs no tasks now.
-        package var problem: String?
+        package var problem: Complaint?
     }
 
     private struct Shared {
@@ -76,7 +77,7 @@ package final class Agent: Sendable {
         _ query: LogOptions
     ) async throws(EngineFault) -> TaskLog {
         guard let engine else {
-            let cause = status.problem ?? "not connected yet"
+            let cause = status.problem?.description ?? "not connected yet"
             throw .lost(.unreachable(path: http.socketPath, cause: .other(cause)))
         }
         return try await TaskLog(engine, task, query)
@@ -97,7 +98,7 @@ package final class Agent: Sendable {
             do {
                 try await followEngine { pause = Self.retryMilliseconds }
             } catch {
-                lose("\(error)")
+                lose((error as? EngineProblem)?.complaint ?? "\(error)")
             }
             // The sleep only throws when the task is cancelled.
             try? await Task.sleep(for: .milliseconds(pause))
@@ -159,7 +160,7 @@ package final class Agent: Sendable {
         }
     }
 
-    private func lose(_ problem: String) {
+    private func lose(_ problem: Complaint) {
         let isNews = shared.withLock { shared in
             defer {
                 shared.engine = nil
@@ -167,6 +168,6 @@ package final class Agent: Sendable {
             }
             return shared.engine != nil || shared.status.problem != problem
         }
-        if isNews { post(.disconnected(problem)) }
+        if isNews { post(.disconnected("\(problem)")) }
     }
 }

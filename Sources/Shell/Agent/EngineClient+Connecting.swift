@@ -1,3 +1,4 @@
+package import Base
 package import HTTPClient
 import JSONWire
 package import SwarmCore
@@ -163,7 +164,7 @@ extension EngineClient {
 }
 
 /// Why an engine does not run this node's tasks.
-package enum EngineProblem: Error, Hashable, Sendable, CustomStringConvertible {
+package enum EngineProblem: Error, Hashable, Sendable, Complaining {
     case unreachable(EngineFault)
     case foreign(path: String)
     case oldPodman(version: String)
@@ -172,19 +173,28 @@ package enum EngineProblem: Error, Hashable, Sendable, CustomStringConvertible {
     case tooNew(oldest: APIVersion)
     case inSwarm(state: String)
 
-    package var description: String {
+    package var complaint: Complaint {
         switch self {
         case .unreachable(let fault): "\(fault)"
         case .foreign(let path): "\(path) is not the socket of a container engine"
         case .oldPodman(let version):
-            "podman \(version) is too old; install version \(Podman.oldest) or a newer one"
+            Complaint(
+                "podman \(version) is too old",
+                fix: "install version \(Podman.oldest) or a newer one"
+            )
         case .ourselves: "the socket of the container engine leads back to this daemon"
         case .rootless:
-            "the container engine is rootless, so its containers cannot get networks of the swarm; use one that runs as root"
+            Complaint(
+                "the container engine is rootless, so its containers cannot get networks of the swarm",
+                fix: "use one that runs as root"
+            )
         case .tooNew(let oldest):
             "the container engine needs API version \(oldest), which this node does not support yet"
         case .inSwarm(let state):
-            "the container engine is itself in a swarm (\(state)); move that swarm with `waggle import save`, or run `docker swarm leave` there"
+            Complaint(
+                "the container engine is itself in a swarm (\(state))",
+                fix: "move that swarm with `waggle import save`, or run `docker swarm leave` there"
+            )
         }
     }
 }

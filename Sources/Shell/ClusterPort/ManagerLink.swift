@@ -15,7 +15,7 @@ package final class ManagerLink {
         /// The node has a new certificate, and perhaps a new key or root: keep them.
         case renewed(PortIdentity)
         /// A problem with the certificate, for the operator; nil once it is solved.
-        case trouble(String?)
+        case trouble(Complaint?)
         /// The manager has read everything on a session that was closed, or never will.
         case closed
     }
@@ -156,7 +156,12 @@ package final class ManagerLink {
                 connect(to: SocketEndpoint(address: address, port: port))
             } else {
                 session.inputs.append(
-                    .closed("its name does not resolve; check it, and this machine's DNS")
+                    .closed(
+                        Complaint(
+                            "its name does not resolve",
+                            fix: "check it, and this machine's DNS"
+                        )
+                    )
                 )
             }
         }
@@ -277,9 +282,14 @@ package final class ManagerLink {
         do {
             if use(try identity.trusting(pending.root)) { events.append(.trouble(nil)) }
         } catch {
-            let reason = "the node's certificate is not of the swarm's new root: \(error);"
+            let fix = "leave the swarm with \"docker swarm leave\" and join it again"
             events.append(
-                .trouble(reason + " leave the swarm with \"docker swarm leave\" and join it again")
+                .trouble(
+                    Complaint(
+                        "the node's certificate is not of the swarm's new root: \(error)",
+                        fix: fix
+                    )
+                )
             )
         }
     }

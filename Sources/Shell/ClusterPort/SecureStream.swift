@@ -4,21 +4,27 @@ import LinuxSystem
 import OpenSSL
 
 /// Why a connection cannot go on.
-enum StreamFault: Error, CustomStringConvertible {
+enum StreamFault: Error, Complaining {
     case ended
     case system(SystemError)
     case tls(TLSFault)
     case frame(WireFault)
 
-    var description: String {
+    var complaint: Complaint {
         switch self {
         case .ended: "the other side closed the connection"
         case .system(let error): "\(error)"
         case .tls(.certificate(let number)) where TLSFault.isOfTime(number):
-            "its certificate is not valid at this machine's time; synchronise the clocks of both machines"
+            Complaint(
+                "its certificate is not valid at this machine's time",
+                fix: "synchronise the clocks of both machines"
+            )
         case .tls(let fault) where fault.isOfRoot:
-            "it has another root certificate than this node (\(fault)); if the swarm has a new one, "
-                + "leave it with \"docker swarm leave\" and join it again"
+            Complaint(
+                "it has another root certificate than this node (\(fault))",
+                fix:
+                    "if the swarm has a new one, leave it with \"docker swarm leave\" and join it again"
+            )
         case .tls(let fault): "\(fault)"
         case .frame(let fault): "a message that this version cannot read: \(fault)"
         }

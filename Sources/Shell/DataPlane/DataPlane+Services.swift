@@ -73,7 +73,7 @@ extension DataPlane {
             _ = try PinnedThread(name: "waggle-filters") { [self] in filters.watch(lookAtContainers)
             }
         } catch {
-            throw OverlayProblem(.node, error.description)
+            throw OverlayProblem(.node, "\(error)")
         }
     }
 

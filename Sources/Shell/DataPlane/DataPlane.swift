@@ -282,7 +282,7 @@ package final class DataPlane: Sendable {
         do throws(SystemError) {
             return try HostWatch.changes(in: settings.nodeNamespace)
         } catch {
-            throw OverlayProblem(.firewall, error.description)
+            throw OverlayProblem(.firewall, "\(error)")
         }
     }
 
@@ -427,7 +427,7 @@ package final class DataPlane: Sendable {
                     }
                 }
             } catch {
-                let problem = OverlayProblem(.node, error.description)
+                let problem = OverlayProblem(.node, "\(error)")
                 continuation.resume(returning: .failure(problem))
             }
         }

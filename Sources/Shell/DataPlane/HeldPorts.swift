@@ -10,13 +10,13 @@ final class HeldPorts: Sendable {
     private struct State {
         var addresses: [IPv4Address] = []
         var held: [NodePort: [HeldPort]] = [:]
-        var taken: [NodePort: String] = [:]
+        var taken: [NodePort: Complaint] = [:]
     }
 
     private let state = Mutex(State())
 
     /// The ports that other programs have, with the reasons to tell.
-    var taken: [NodePort: String] { state.withLock { $0.taken } }
+    var taken: [NodePort: Complaint] { state.withLock { $0.taken } }
 
     /// Holds exactly the tables' ports, except those that other programs have.
     ///
@@ -64,10 +64,12 @@ final class HeldPorts: Sendable {
         return Set(own).sorted()
     }
 
-    private static func reason(_ error: SystemError, _ port: NodePort) -> String {
-        guard error.isAddressInUse else { return error.description }
+    private static func reason(_ error: SystemError, _ port: NodePort) -> Complaint {
+        guard error.isAddressInUse else { return "\(error)" }
         let holder = PortHolder.find(port)
-        return "already in use by \(holder.map { "\($0)" } ?? "another program");"
-            + " stop it, or publish another port"
+        return Complaint(
+            "already in use by \(holder.map { "\($0)" } ?? "another program")",
+            fix: "stop it, or publish another port"
+        )
     }
 }

@@ -1,3 +1,4 @@
+import Base
 import LinuxSystem
 import Overlay
 
@@ -43,14 +44,14 @@ struct HelperProgram: Sendable {
     }
 
     /// What failed, with the program's own words, in one line.
-    func complaint(_ failure: Program.Failure) -> String {
+    func complaint(_ failure: Program.Failure) -> Complaint {
         let lines = failure.message.split(separator: "\n").map { String($0) }
         let command = ([name] + arguments).joined(separator: " ")
         // iptables begins with a warning if the machine has rules of both of its kinds.
         let reason =
             lines.first { !$0.hasPrefix("# ") } ?? "it exited with status \(failure.status)"
         if reason.hasPrefix("posix_spawnp"), let package = Self.packages[name] {
-            return "\(name): \(reason); install \(package)"
+            return Complaint("\(name): \(reason)", fix: "install \(package)")
         }
         return "\(command): \(reason)"
     }

@@ -7,13 +7,13 @@ import Overlay
 struct KernelReader: Sendable {
     let settings: DataPlaneSettings
 
-    private enum Fault: Error {
+    private enum Fault: Error, Complaining {
         case namespace(SystemError)
-        case program(String)
+        case program(Complaint)
 
-        var description: String {
+        var complaint: Complaint {
             switch self {
-            case .namespace(let error): error.description
+            case .namespace(let error): "\(error)"
             case .program(let complaint): complaint
             }
         }
@@ -39,7 +39,7 @@ struct KernelReader: Sendable {
             let docker = interfaces.devices["docker_gwbridge"]?.addresses.first?.subnet
             try readForwardFilter(into: &view, dockerSubnet: docker)
         } catch {
-            throw OverlayProblem(.node, error.description)
+            throw OverlayProblem(.node, "\(error)")
         }
         // If `nft` fails, loading the rules will say why.
         let tables = nft("list tables")?.split(separator: "\n") ?? []
@@ -60,7 +60,7 @@ struct KernelReader: Sendable {
         do throws(Fault) {
             return KernelView(node: try devices(in: .node)).gateway
         } catch {
-            throw OverlayProblem(.node, error.description)
+            throw OverlayProblem(.node, "\(error)")
         }
     }
 
@@ -86,7 +86,7 @@ struct KernelReader: Sendable {
         case .failure(let failure) where failure.isMissing: break
         case .failure(let failure):
             view.forwardFilterProblem =
-                program.complaint(failure) + "; iptables-legacy needs CAP_NET_RAW"
+                Complaint(program.complaint(failure), fix: "iptables-legacy needs CAP_NET_RAW")
         }
     }
 
@@ -109,7 +109,7 @@ struct KernelReader: Sendable {
             if let routes = ShownRoute.destinations(in: text) { return routes }
             throw .program("ip route show: it printed no list of routes")
         } catch {
-            throw OverlayProblem(.node, error.description)
+            throw OverlayProblem(.node, "\(error)")
         }
     }
 
@@ -121,7 +121,7 @@ struct KernelReader: Sendable {
                 try NetworkInterfaces.mtu(of: address)
             }
         } catch {
-            throw OverlayProblem(.node, error.description)
+            throw OverlayProblem(.node, "\(error)")
         }
     }
 
@@ -189,7 +189,7 @@ extension KernelReader {
             try readNetworks(into: &view, only: network)
             return view
         } catch {
-            throw OverlayProblem(.node, error.description)
+            throw OverlayProblem(.node, "\(error)")
         }
     }
 

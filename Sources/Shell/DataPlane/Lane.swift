@@ -1,3 +1,4 @@
+import Base
 import LinuxSystem
 import Overlay
 import Synchronization
@@ -32,7 +33,7 @@ final class Lane: Sendable {
         do throws(SystemError) {
             _ = try PinnedThread(name: name) { [self] in drain(work) }
         } catch {
-            drain { [OverlayProblem(.node, error.description)] }
+            drain { [OverlayProblem(.node, "\(error)")] }
         }
     }
 

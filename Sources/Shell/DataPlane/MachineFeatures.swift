@@ -1,4 +1,4 @@
-import Base
+package import Base
 import LinuxSystem
 import Overlay
 
@@ -11,9 +11,9 @@ package enum MachineFeatures {
         /// Whether tasks on overlay networks run, unless they have ports of the routing mesh.
         package let isOnlyMesh: Bool
         /// The cause, and what to do.
-        package let reason: String
+        package let reason: Complaint
 
-        package var text: String {
+        package var complaint: Complaint {
             let tasks = isOnlyMesh ? "with ports of the routing mesh" : "on overlay networks"
             return "this node cannot run tasks \(tasks): \(reason)"
         }
@@ -30,7 +30,10 @@ package enum MachineFeatures {
         {
             return Missing(
                 isOnlyMesh: false,
-                reason: "the kernel cannot create VXLAN interfaces; install its module vxlan"
+                reason: Complaint(
+                    "the kernel cannot create VXLAN interfaces",
+                    fix: "install its module vxlan"
+                )
             )
         }
         let draw = "chain draw { meta priority set numgen random mod 2; }"
@@ -39,7 +42,10 @@ package enum MachineFeatures {
             return Missing(
                 isOnlyMesh: false,
                 reason:
-                    "nft refuses the rules for services (\(why)); install nftables 1.0.2 or newer"
+                    Complaint(
+                        "nft refuses the rules for services (\(why))",
+                        fix: "install nftables 1.0.2 or newer"
+                    )
             )
         }
         do {
@@ -48,8 +54,11 @@ package enum MachineFeatures {
             return Missing(
                 isOnlyMesh: true,
                 reason:
-                    "the kernel's nftables has no egress hook; publish the ports with mode=host, "
-                    + "or install a kernel with CONFIG_NETFILTER_EGRESS, such as Ubuntu 22.04's HWE kernel"
+                    Complaint(
+                        "the kernel's nftables has no egress hook",
+                        fix:
+                            "publish the ports with mode=host, or install a kernel with CONFIG_NETFILTER_EGRESS, such as Ubuntu 22.04's HWE kernel"
+                    )
             )
         } catch {
             // Any other failure says nothing about the feature.
@@ -67,7 +76,7 @@ package enum MachineFeatures {
                 $0.contains("Error: ") || $0.contains("RTNETLINK")
             }
             return line.map {
-                String($0.split(separator: "Error: ").last ?? $0).filter { $0 != ";" }
+                String($0.split(separator: "Error: ").last ?? $0)
             }
         }
     }

@@ -1,4 +1,4 @@
-import Base
+package import Base
 import LinuxSystem
 package import Overlay
 import Synchronization
@@ -36,7 +36,7 @@ package struct OperationRunner: Sendable {
     /// Carries out the first step, and those of other containers after it side by side.
     ///
     /// Returns for each of them why it failed.
-    func run(next steps: ArraySlice<OverlayPlan.Step>) -> [String?] {
+    func run(next steps: ArraySlice<OverlayPlan.Step>) -> [Complaint?] {
         let together = Array(
             steps.prefix { step in
                 if case .container(let id) = step.subject { id != .mesh } else { false }
@@ -44,7 +44,7 @@ package struct OperationRunner: Sendable {
         )
         guard together.count > 1 else { return steps.prefix(1).map { run($0.operations) } }
         let next = Atomic(0)
-        let outcomes = Mutex([String?](repeating: nil, count: together.count))
+        let outcomes = Mutex([Complaint?](repeating: nil, count: together.count))
         let work = { @Sendable in
             while case let place = next.add(1, ordering: .relaxed).oldValue, place < together.count
             {
@@ -61,14 +61,14 @@ package struct OperationRunner: Sendable {
     }
 
     /// Carries out the operations in order, up to the first that fails; returns why it did.
-    package func run(_ operations: [OverlayOperation]) -> String? {
+    package func run(_ operations: [OverlayOperation]) -> Complaint? {
         var rest = operations[...]
         while let place = rest.first?.place {
             let here = rest.prefix { $0.place == place }
             rest = rest.dropFirst(here.count)
             let parts = parts(here.map(\.action), in: place)
             do throws(SystemError) {
-                let complaint = try inNamespace(settings.path(of: place)) { () -> String? in
+                let complaint = try inNamespace(settings.path(of: place)) { () -> Complaint? in
                     for part in parts {
                         if let complaint = Self.complaint(of: part) { return complaint }
                     }
@@ -76,7 +76,7 @@ package struct OperationRunner: Sendable {
                 }
                 if let complaint { return complaint }
             } catch {
-                return error.description
+                return "\(error)"
             }
         }
         return nil
@@ -127,7 +127,7 @@ package struct OperationRunner: Sendable {
         }
     }
 
-    private static func complaint(of part: Part) -> String? {
+    private static func complaint(of part: Part) -> Complaint? {
         switch part {
         case .program(let program): return complaint(of: program)
         case .filter(let role, let filters, let path): return filters.load(role, in: path)
@@ -143,8 +143,11 @@ package struct OperationRunner: Sendable {
                 return nil
             } catch let refusal as NetlinkRefusal where refusal.reason?.contains("VNI") == true {
                 // A device in another namespace can hold it too.
-                return "\(refusal); stop the other program that uses this VXLAN id,"
-                    + " or create the swarm with another --data-path-port"
+                return Complaint(
+                    "\(refusal)",
+                    fix:
+                        "stop the other program that uses this VXLAN id, or create the swarm with another --data-path-port"
+                )
             } catch {
                 return "\(error)"
             }
@@ -157,19 +160,19 @@ package struct OperationRunner: Sendable {
                 }
                 return nil
             } catch {
-                return error.description
+                return "\(error)"
             }
         case .setting(let setting):
             do throws(SystemError) {
                 try TextFile.overwrite(path: "/proc/sys/net/\(setting.name)", with: setting.value)
                 return nil
             } catch {
-                return setting.isOptional && error.isNoSuchFile ? nil : error.description
+                return setting.isOptional && error.isNoSuchFile ? nil : "\(error)"
             }
         }
     }
 
-    private static func complaint(of program: HelperProgram) -> String? {
+    private static func complaint(of program: HelperProgram) -> Complaint? {
         do throws(Program.Failure) {
             try program.run()
             return nil

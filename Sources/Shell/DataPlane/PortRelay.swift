@@ -1,4 +1,4 @@
-import Base
+package import Base
 import Glibc
 import LinuxSystem
 import NIOCore
@@ -29,7 +29,7 @@ package final class PortRelay: Sendable {
     /// Held during an update, which waits for the relay's thread; that one must not take it.
     private let state = Mutex(State())
     private let targets = Mutex<[NodePort: PortTarget]>([:])
-    private let failures = Mutex<[String]>([])
+    private let failures = Mutex<[Complaint]>([])
     private let counts = Mutex((open: 0, refused: 0))
 
     package init() {}
@@ -37,7 +37,7 @@ package final class PortRelay: Sendable {
     /// The open connections and flows, and how many were refused at the limit.
     package var flows: (open: Int, refused: Int) { counts.withLock { $0 } }
     /// The ports that answer over IPv4 only, with the reasons.
-    package var problems: [String] { failures.withLock { $0 } }
+    package var problems: [Complaint] { failures.withLock { $0 } }
 
     /// Opens and closes ports, and blocks until that is done; connections stay.
     ///
@@ -53,7 +53,7 @@ package final class PortRelay: Sendable {
             }
             // Only now: a new owner of a port may answer at fewer addresses.
             targets.withLock { $0 = ports?.targets ?? [:] }
-            var problems: Set<String> = []
+            var problems: Set<Complaint> = []
             for listener in wanted where state.listeners[listener] == nil {
                 do {
                     state.listeners[listener] = try open(listener).wait()
@@ -64,7 +64,10 @@ package final class PortRelay: Sendable {
                     continue
                 } catch {
                     let isInUse = (error as? IOError)?.errnoCode == EADDRINUSE
-                    let why = isInUse ? "another program uses it; stop that program" : "\(error)"
+                    let why =
+                        isInUse
+                        ? Complaint("another program uses it", fix: "stop that program")
+                        : "\(error)"
                     problems.insert("port \(listener.port) does not answer over IPv6: \(why)")
                 }
             }

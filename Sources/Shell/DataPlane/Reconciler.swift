@@ -119,7 +119,7 @@ struct Reconciler: Sendable {
         of container: AttachedContainer
     ) throws(OverlayProblem) -> UInt64 {
         let path = container.namespace.description
-        let reason: String
+        let reason: Complaint
         do throws(SystemError) {
             let own = try FileIdentity(path: settings.nodeNamespace)
             let namespace = try FileIdentity(path: path)
@@ -163,7 +163,7 @@ struct Reconciler: Sendable {
     ) -> [OverlayProblem] {
         var view = view
         var problems: [OverlayProblem] = []
-        var outcomes: ArraySlice<String?> = []
+        var outcomes: ArraySlice<Complaint?> = []
         for (place, step) in plan.steps.enumerated() {
             if outcomes.isEmpty { outcomes = runner.run(next: plan.steps[place...])[...] }
             tell { $0.note(step) }

@@ -6,7 +6,7 @@ package import Overlay
 /// WireGuard by `wg`, with the kernel's module or else with `wireguard-go`.
 enum WireGuard {
     /// Why the node cannot encrypt, with what to do; nil if it can.
-    static func problem() -> String? {
+    static func problem() -> Complaint? {
         guard succeeds("wg --version") else { return "install wireguard-tools" }
         // AppArmor may take all capabilities from the children of the program `unshare`.
         let probe = try? NetworkNamespace.insideNew { succeeds("ip link add wg0 type wireguard") }
@@ -21,7 +21,7 @@ enum WireGuard {
     /// Creates the interface in another namespace; its socket stays in the current one.
     ///
     /// Returns why it failed.
-    static func add(_ name: String, mtu: Int, in path: String) -> String? {
+    static func add(_ name: String, mtu: Int, in path: String) -> Complaint? {
         if succeeds("ip link add \(name) netns \(path) mtu \(mtu) type wireguard") { return nil }
         // An interrupted attempt may have left it here. The program exits when its interface is gone.
         _ = succeeds("ip link delete dev \(name)")

@@ -1,3 +1,4 @@
+import Base
 import DockerWire
 import JSONWire
 import Journal
@@ -78,8 +79,10 @@ extension SwarmFolder {
             let key = cipher?.open(sealed.bytes, key: sealed.number, additional: Self.purpose)
             guard let key else {
                 throw Damaged(
-                    description: "the keys in \(log) do not open the one in \(file); restore both "
-                        + "from one backup"
+                    complaint: Complaint(
+                        "the keys in \(log) do not open the one in \(file)",
+                        fix: "restore both from one backup"
+                    )
                 )
             }
             return member.with(key: key)

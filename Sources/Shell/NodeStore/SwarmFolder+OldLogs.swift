@@ -1,3 +1,5 @@
+package import SwarmCore
+package import Base
 import FoundationEssentials
 import Journal
 import JournalWire
@@ -8,8 +10,13 @@ import Synchronization
 ///
 /// They hold the swarm's secrets, and often have the same keys as the current log.
 extension SwarmFolder {
+    /// What the folder adds to the node's list.
+    package var problems: [Problem] {
+        ((isHeld ? [Self.holdReason] : []) + lockProblems).map { Problem(.membership, $0) }
+    }
+
     /// Why the lock does not cover some old logs, and what to do; each call tries them again.
-    package var lockProblems: [String] {
+    package var lockProblems: [Complaint] {
         guard unlockKey.hasOpenLogs.load(ordering: .relaxed) else { return [] }
         return unlockKey.hold { key in key == nil ? [] : lockOldLogs(with: key, current: key) }
     }
@@ -17,8 +24,8 @@ extension SwarmFolder {
     /// Makes all old logs need a key, or none; `current` opens the current log.
     ///
     /// Returns a problem for each one that stays as it is.
-    func lockOldLogs(with new: [UInt8]?, current: [UInt8]?) -> [String] {
-        let problems = oldLogs.compactMap { folder -> String? in
+    func lockOldLogs(with new: [UInt8]?, current: [UInt8]?) -> [Complaint] {
+        let problems = oldLogs.compactMap { folder -> Complaint? in
             do {
                 try lock(folder, with: new, current: current)
                 return nil
@@ -27,8 +34,10 @@ extension SwarmFolder {
                     if case JournalError.otherUnlockKey = error { "it needs an earlier key" } else {
                         "\(error)"
                     }
-                return "the swarm's unlock key does not protect the old log \(folder) (\(why)); "
-                    + "delete it, or move it to a safe place"
+                return Complaint(
+                    "the swarm's unlock key does not protect the old log \(folder) (\(why))",
+                    fix: "delete it, or move it to a safe place"
+                )
             }
         }
         unlockKey.hasOpenLogs.store(!problems.isEmpty, ordering: .relaxed)

@@ -1,3 +1,4 @@
+package import Base
 import FoundationEssentials
 import LinuxSystem
 
@@ -5,7 +6,10 @@ import LinuxSystem
 extension SwarmFolder {
     /// Why a node with a hold starts no task.
     package static let holdReason =
-        "this node is going back to Docker's swarm, and starts no task; run 'waggle setup --undo --unpark' again"
+        Complaint(
+            "this node is going back to Docker's swarm, and starts no task",
+            fix: "run 'waggle setup --undo --unpark' again"
+        )
 
     private var holdPath: String { path + "/hold" }
 

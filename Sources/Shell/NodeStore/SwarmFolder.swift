@@ -17,8 +17,8 @@ import SwarmCore
 /// `unfinished` is there; if the daemon ends meanwhile, its next start deletes the folder.
 package struct SwarmFolder: Sendable {
     /// The folder cannot be used; nothing is changed.
-    package struct Damaged: Error, CustomStringConvertible {
-        package let description: String
+    package struct Damaged: Error, Complaining {
+        package let complaint: Complaint
     }
 
     /// The number of the file's format; a later build reads all earlier ones.
@@ -57,19 +57,30 @@ package struct SwarmFolder: Sendable {
         do throws(SystemError) {
             bytes = try TextFile.bytes(path: file, bytesMax: Self.bytesMax)
         } catch {
-            throw Damaged(description: "\(error); restore the file, or move \(path) away")
+            throw Damaged(
+                complaint: Complaint("\(error)", fix: "restore the file, or move \(path) away")
+            )
         }
         let document: JSONValue
         do {
             document = try JSONValue(parsing: bytes)
         } catch {
-            throw Damaged(description: "\(file): \(error); restore it from a backup")
+            throw Damaged(
+                complaint: Complaint("\(file): \(error)", fix: "restore it from a backup")
+            )
         }
         guard let format = document["format"]?.intValue, format <= Self.format else {
-            throw Damaged(description: "\(file) was written by a newer version; start that version")
+            throw Damaged(
+                complaint: Complaint(
+                    "\(file) was written by a newer version",
+                    fix: "start that version"
+                )
+            )
         }
         guard let member = Self.member(document) else {
-            throw Damaged(description: "\(file) is incomplete; restore it from a backup")
+            throw Damaged(
+                complaint: Complaint("\(file) is incomplete", fix: "restore it from a backup")
+            )
         }
         let sealed = SealedKey(document)
         return (try unlocked(member, sealed, unlockKey), sealed != nil)
@@ -175,7 +186,7 @@ package struct SwarmFolder: Sendable {
         guard FileManager.default.fileExists(atPath: file) else { return [] }
         let bytes = try TextFile.bytes(path: file, bytesMax: 64 << 20)
         guard let containers = StandaloneContainer.all(storedBytes: bytes) else {
-            throw Damaged(description: "\(file) is damaged, or a later version has written it")
+            throw Damaged(complaint: "\(file) is damaged, or a later version has written it")
         }
         return containers
     }

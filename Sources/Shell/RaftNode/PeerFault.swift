@@ -1,3 +1,4 @@
+package import Base
 package import LinuxSystem
 package import OpenSSL
 
@@ -14,12 +15,15 @@ package enum PeerFault: Error, Hashable, Sendable {
     var isLasting: Bool { if case .system = self { false } else { true } }
 }
 
-extension PeerFault: CustomStringConvertible {
-    package var description: String {
+extension PeerFault: Complaining {
+    package var complaint: Complaint {
         switch self {
         case .system(let error): "\(error)"
         case .tls(.certificate(let number)) where TLSFault.isOfTime(number):
-            "its certificate is not valid at this machine's time; synchronise the clocks of both machines"
+            Complaint(
+                "its certificate is not valid at this machine's time",
+                fix: "synchronise the clocks of both machines"
+            )
         case .tls(let fault): "\(fault)"
         case .refused: "it does not accept this node as a manager"
         }

@@ -1,3 +1,4 @@
+import Base
 package import Journal
 package import LinuxSystem
 package import Raft
@@ -25,26 +26,36 @@ package enum RaftNodeError: Error, Hashable, Sendable {
     case halted(at: LogIndex, MachineHalt)
 }
 
-extension RaftNodeError: CustomStringConvertible {
-    package var description: String {
+extension RaftNodeError: Complaining {
+    package var complaint: Complaint {
         switch self {
         case .busy(let limit): "\(limit) commands are waiting; try again later"
         case .stopped: "it was stopped"
         case .refused(.noStorage):
-            "cannot write the Raft log; free space in the state directory, or check its disk"
+            Complaint(
+                "cannot write the Raft log",
+                fix: "free space in the state directory, or check its disk"
+            )
         case .refused(let refusal): "refused, nothing was done: \(refusal)"
         case .superseded: "another leader's entry took its place, nothing was done; try again"
         case .unknown: "the outcome is unknown; check before you try again"
         case .unreadable(let verdict): "not readable now: \(verdict); try again"
         case .journal(.system(let error)), .system(let error):
-            "\(error)\(Self.advice(error).map { "; \($0)" } ?? "")"
+            Complaint("\(error)", fix: Self.advice(error) ?? "")
         case .journal(let error): "\(error)"
         case .damagedAlone(let what):
-            "\(what); no other manager has it: copy the directory, then restore a backup"
-        case .state(let what): "\(what); move the directory away and join again"
-        case .fault(let fault): "internal error: \(fault); keep the directory and report it"
+            Complaint(
+                "\(what)",
+                fix: "no other manager has it: copy the directory, then restore a backup"
+            )
+        case .state(let what): Complaint("\(what)", fix: "move the directory away and join again")
+        case .fault(let fault):
+            Complaint("internal error: \(fault)", fix: "keep the directory and report it")
         case .halted(let index, let halt):
-            "stopped at entry \(index.raw): \(halt); start the version that the other managers run"
+            Complaint(
+                "stopped at entry \(index.raw): \(halt)",
+                fix: "start the version that the other managers run"
+            )
         }
     }
 

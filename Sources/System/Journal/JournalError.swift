@@ -1,3 +1,4 @@
+package import Base
 package import JournalWire
 package import LinuxSystem
 
@@ -43,27 +44,34 @@ package enum JournalError: Error, Hashable, Sendable {
     }
 }
 
-extension JournalError: CustomStringConvertible {
-    package var description: String {
+extension JournalError: Complaining {
+    package var complaint: Complaint {
         switch self {
         case .system(let error): "\(error)"
-        case .inUse(let path): "\(path): the journal is in use by another process; stop it first"
+        case .inUse(let path):
+            Complaint("\(path): the journal is in use by another process", fix: "stop it first")
         case .file(let name, let fault): "\(name): \(fault)"
         case .identityLost:
-            "node.id: missing although there are segments; restore it from a copy"
+            Complaint("node.id: missing although there are segments", fix: "restore it from a copy")
         case .permissions(let name, let mode):
-            "\(name): others may read it (mode \(String(mode, radix: 8))); chmod 600"
+            Complaint(
+                "\(name): others may read it (mode \(String(mode, radix: 8)))",
+                fix: "chmod 600"
+            )
         case .locked(let name): "\(name): it needs the swarm's unlock key"
         case .otherUnlockKey(let name): "\(name): this unlock key does not open it"
         case .damaged(let damage): "\(damage)"
-        case .poisoned: "an earlier write failed; restart the daemon"
-        case .full: "no space for another segment; free some"
+        case .poisoned: Complaint("an earlier write failed", fix: "restart the daemon")
+        case .full: Complaint("no space for another segment", fix: "free some")
         case .tooLarge(let bytes, let limit):
             "an entry of \(bytes) bytes; a segment takes \(limit)"
         case .gap(let expected, let got): "entry \(got) where \(expected) has to be"
         case .absent(let index): "entry \(index) is not in the log"
         case .sealed(let index, let key):
-            "entry \(index): key \(key) does not open it; restore the right key file"
+            Complaint(
+                "entry \(index): key \(key) does not open it",
+                fix: "restore the right key file"
+            )
         case .snapshot(let name, let fault): "\(name): \(fault)"
         }
     }

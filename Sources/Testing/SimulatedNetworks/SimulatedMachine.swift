@@ -13,10 +13,10 @@ package struct SimulatedMachine: Machine {
     /// What a test lets the node find.
     package let routed = Watched([CIDR]())
     package let routes = Watched(UpstreamRoutes(defaults: []))
-    package let listed = Watched([NodeProblem]())
+    package let listed = Watched([Problem]())
 
     package let hasNetworks = false
-    package let networkFailure: String? = nil
+    package let networkFailure: Complaint? = nil
     package let paths: PathMonitor? = nil
     package let gatewaySubnet: CIDR? = nil
     private let simulated = SimulatedNetworks()
@@ -39,8 +39,8 @@ package struct SimulatedMachine: Machine {
     package func perform(_ job: NetworkUpkeep.Job) -> [OverlayProblem]? { nil }
     package func describe(_ description: inout NodeDescription) {}
 
-    package func nameProblems() -> [NodeProblem] { listed.value }
-    package func networkProblems(isThorough: Bool) -> [NodeProblem] { [] }
+    package func nameProblems() -> [Problem] { listed.value }
+    package func networkProblems(isThorough: Bool) -> [Problem] { [] }
     package func routedSubnets() -> [CIDR] { routed.value }
     package func upstreams() -> UpstreamRoutes { routes.value }
     package func gossipMembers() -> [IPAddress: GossipNote]? { [:] }

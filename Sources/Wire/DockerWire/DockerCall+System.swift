@@ -124,9 +124,8 @@ extension DockerCall {
 
     private var warnings: [String] {
         let problem = node.taskProblem == "" ? node.machine.engineProblem : node.taskProblem
-        let others = node.problems.filter { $0 != node.taskProblemText }
         return (problem == "" ? [] : ["WARNING: This node runs no tasks: \(problem)"])
-            + others.map { "WARNING: \($0)" } + managerWarnings
+            + node.problems.map { "WARNING: \($0)" } + managerWarnings
     }
 
     private var managerWarnings: [String] {

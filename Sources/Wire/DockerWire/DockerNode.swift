@@ -68,10 +68,8 @@ package struct DockerNode: Sendable {
     package var taskProblem = ""
     /// The destinations of the machine's routes; only a new network needs them.
     package var routes: [CIDR] = []
-    /// The node's list of problems; only `docker info` needs it.
+    /// The node's other problems; only `docker info` needs it.
     package var problems: [String] = []
-    /// Why this manager has little room for its Raft log; empty if it has enough.
-    package var diskProblem = ""
     package var id: NodeID?
     /// The address that other nodes use for this one, without a port.
     package var address = ""
@@ -89,9 +87,6 @@ package struct DockerNode: Sendable {
     package var zoneFile: @Sendable (String) -> [UInt8]? = { _ in nil }
 
     package init() {}
-
-    /// `taskProblem` as it is on the list of problems.
-    package var taskProblemText: String { "this node cannot run tasks: \(taskProblem)" }
 
     /// Whether a leader is known that can write to the cluster's state.
     package var hasLeader: Bool { managers.contains { $0.isLeader } }

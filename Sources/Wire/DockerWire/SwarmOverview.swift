@@ -70,7 +70,7 @@ package struct SwarmOverview {
             "state": .string(node.hasLeader ? "\(other.status.state)" : "unknown"),
             "availability": .string("\(other.spec.availability)"),
             "problem": .optional(other.description?.problem),
-            "faults": health.byNode[other.id].map { .strings($0.map(\.text)) } ?? .null,
+            "faults": health.byNode[other.id].map { .strings($0.map(\.problem.text)) } ?? .null,
             "tasks": .object(
                 counts.sorted { $0.key < $1.key }.map { state, count in
                     let isLost =

@@ -23,7 +23,7 @@ enum SessionSamples {
         status.appliedAt = time
         return [
             .askRoot, .join(join), .renew(Array("request".utf8)), .hello(hello),
-            .describe(CalendarStory.description),
+            .describe(ProblemStory.description),
             .report(.max, [TaskStatusReport(task: task, status: status)]), .beat, .leave,
             .attach([AttachmentRequest(task: task, container: "c", network: "n", address: "a")]),
             .openCall(CallID(high: .max, low: 1)), .callFrame(CallFrame(.system, [1, 2, 3])),

@@ -278,7 +278,9 @@ extension SwarmWorld {
     /// Checks that managers list exactly the lost builds, and deploys a new one.
     func finishBuilds() {
         advance(milliseconds: 40_000)
-        if absentBuilds.isEmpty == state.buildProblems.contains(where: { $0.hasPrefix("app") }) {
+        if absentBuilds.isEmpty
+            == state.buildProblems.contains(where: { $0.service.hasPrefix("app") })
+        {
             fail("\(absentBuilds) are lost, and the problems are \(state.buildProblems)")
         }
         guard let place = leadingPlace else { return }

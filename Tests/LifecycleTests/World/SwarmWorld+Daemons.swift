@@ -63,7 +63,7 @@ extension SwarmWorld {
         case .message(let message): feed(.received(message), to: place)
         case .end(let reason):
             daemon.link = nil
-            feed(.closed(reason), to: place)
+            feed(.closed("\(reason)"), to: place)
         }
     }
 
@@ -85,6 +85,7 @@ extension SwarmWorld {
             case .renew(let member):
                 if member.isManager { manager(on: place)?.identity = member.identity }
             case .node(let output): perform(output, daemon, place)
+            case .observe: break
             case .lookAtManager:
                 if let view = view(of: place) { daemon.engine.handle(.manager(view), at: now) }
             case .manage(let number, let chores):

@@ -76,7 +76,7 @@ extension SwarmWorld {
             now.milliseconds(since: failed.since) > 12_000
         else { return }
         figures["listed", default: 0] += 1
-        if !daemon.engine.lastingProblems.contains(where: { $0.text.contains("no space left") }) {
+        if !daemon.engine.problems.lasting.contains(where: { $0.text.contains("no space left") }) {
             fail("\(machine.name) does not list its full disk")
         }
     }

@@ -269,7 +269,7 @@ struct DataPlaneTests {
                 try await plane.attach(container, to: NodeSpaces.networks)
             }
             #expect(error?.subject == .node)
-            #expect(error?.reason.contains(endless) ?? false)
+            #expect(error?.reason.cause.contains(endless) ?? false)
             try FileManager.default.removeItem(atPath: endless)
             try await plane.attach(container, to: NodeSpaces.networks)
             #expect(try await Self.reaches(spaces.containers[0], "192.0.2.2"))

@@ -263,7 +263,7 @@ struct TunnelTests {
             let error = await #expect(throws: OverlayProblem.self) {
                 try await plane.attach(container, to: [spaces.network])
             }
-            #expect(error?.reason.hasSuffix("with another --data-path-port") ?? false)
+            #expect(error?.reason.fix.hasSuffix("with another --data-path-port") ?? false)
             try await require("ip -n \(node) link delete other")
             try await plane.attach(container, to: [spaces.network])
         }

@@ -253,7 +253,7 @@ final class ShortfallTests {
         let node = try #require(cluster.state.allNodes.first { $0.description != nil })
         var description = try #require(node.description)
         (description.problems, description.brokenPaths) = (
-            ProblemList([.init("port 80 is in use")]), ["10.0.0.2"]
+            ProblemList([Problem(.port, "port 80 is in use")]), ["10.0.0.2"]
         )
         description.problem = "no engine"
         try cluster.apply(.describeNode(node.id, description))

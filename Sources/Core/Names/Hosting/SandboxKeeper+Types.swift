@@ -41,7 +41,7 @@ extension SandboxKeeper {
         /// nil while it is not served.
         package internal(set) var sockets: Sockets?
         /// The reason why it is not served; nil before the first attempt too.
-        package internal(set) var error: String?
+        package internal(set) var error: Complaint?
         /// The settings in the container's own resolv.conf.
         package internal(set) var found = FoundSettings()
         var files = Files.awaited
@@ -60,7 +60,7 @@ extension SandboxKeeper {
     }
 
     /// The reason why the driver could not execute an output.
-    package struct Problem: Hashable, Sendable, CustomStringConvertible {
+    package struct Problem: Hashable, Sendable, Complaining {
         package enum Kind: Hashable, Sendable {
             /// The process or the namespace no longer exists.
             case gone
@@ -81,7 +81,7 @@ extension SandboxKeeper {
             self.advice = advice
         }
 
-        package var description: String { "\(error); \(advice)" }
+        package var complaint: Complaint { Complaint("\(error)", fix: advice) }
 
         static func taken(by sandbox: String) -> Self {
             Self(

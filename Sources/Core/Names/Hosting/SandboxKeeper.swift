@@ -338,7 +338,7 @@ package struct SandboxKeeper: ~Copyable, Engine {
         for name in names {
             guard let hosted = close(name) else { continue }
             closed.append(hosted)
-            sandboxes[name]?.error = reason
+            sandboxes[name]?.error = "\(reason)"
             if hosted.sandbox.origin == .file { waiting.append(name) }
         }
         if !closed.isEmpty { outputs.append(.close(closed)) }

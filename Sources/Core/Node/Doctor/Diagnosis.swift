@@ -199,6 +199,7 @@ package struct Diagnosis: Sendable {
                 fix: "run waggle doctor there; \(removal)"
             )
         default:
+            findings += node.listed.map { $0.finding(on: node.name) }
             skip(
                 place,
                 .node,

@@ -12,6 +12,8 @@ package struct ExaminedNode: Sendable {
     package var isDown = false
     /// Nil if the node has not answered.
     package var examination: Examination?
+    /// The problems that it has last told its managers.
+    package var listed: [Problem] = []
     /// Nil unless gossip hears it.
     package var gossip: GossipNote?
     /// How far its clock is ahead of the manager's, in seconds.

@@ -1,3 +1,4 @@
+import SwarmCore
 import Base
 
 /// What a node reads of its machine for `waggle doctor`.
@@ -77,7 +78,7 @@ package struct MachineState: Hashable, Sendable, Codable {
             all.append(Finding(node, check, problem, fix: fix))
         }
         if let engineProblem {
-            let listed = NodeProblem(.engine, engineProblem).finding
+            let listed = Problem(.noEngine, Complaint(sentence: engineProblem)).finding
             add(.engine, listed.problem, fix: engineFix ?? listed.fix)
         }
         if !hasIPRoute {

@@ -34,7 +34,7 @@ package struct ZoneKeeper: Engine, Sendable {
         /// The answer to `confirm`; nil without a leader.
         case confirmed(Version?)
         /// The answer to `serve`: why the address cannot be opened.
-        case served(failure: String?)
+        case served(failure: Complaint?)
     }
 
     /// An action that the engine requests.
@@ -73,7 +73,7 @@ package struct ZoneKeeper: Engine, Sendable {
     private var members = ZoneMembers()
     /// Nil without gossip.
     private var gossip: (since: Moment, isIsolated: Bool)?
-    private var failure: (text: String, retry: Moment)?
+    private var failure: (text: Complaint, retry: Moment)?
     private var due = Moment.distantFuture
     private var notBefore = Moment.zero
     private var outputs = Deque<Output>()
@@ -84,10 +84,10 @@ package struct ZoneKeeper: Engine, Sendable {
     package init(_ settings: ZoneSettings) { self.settings = settings }
 
     /// Why clients cannot reach the zone, and what to do; nil if they can.
-    package var problem: String? {
+    package var problem: Complaint? {
         guard let answers, let node = run?.manager.node else { return nil }
         let clash = answers.facts.clash(at: answers.address, on: node).map {
-            "\($0); free that port, or set dns.external.listen"
+            Complaint("\($0)", fix: "free that port, or set dns.external.listen")
         }
         return (clash ?? failure?.text).map {
             "dns.external: cannot serve the zone at \(answers.address): \($0)"

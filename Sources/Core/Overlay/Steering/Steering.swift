@@ -26,7 +26,7 @@ package struct Steering: Sendable {
                 try step()
                 return true
             } catch {
-                problems.append(OverlayProblem(subject, "\(error)"))
+                problems.append(OverlayProblem(subject, error as? Complaint ?? "\(error)"))
                 return false
             }
         }

@@ -8,7 +8,7 @@ package struct NetworkRoom: Hashable, Sendable {
     package let name: String
     package let free: Int
     /// That the network is filling up, and what to do; it comes while a failover still fits.
-    package private(set) var warning: String?
+    package private(set) var warning: Problem?
 
     /// Those of all networks that have addresses, by name.
     package static func all(in state: ClusterState) -> [NetworkRoom] {
@@ -36,7 +36,11 @@ package struct NetworkRoom: Hashable, Sendable {
             ? "publish some ports with mode=host, or create it again with a larger --subnet"
             : "create a network with a larger --subnet, and move services there"
         warning =
-            "network \(name) is filling up: \(free) of \(size) addresses are free\(failover); \(fix)"
+            Problem(
+                .fullNetwork,
+                "network \(name) is filling up: \(free) of \(size) addresses are free\(failover)",
+                fix: fix
+            )
     }
 }
 

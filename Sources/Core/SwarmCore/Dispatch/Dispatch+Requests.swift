@@ -202,9 +202,9 @@ extension Dispatch {
             (kept.tls, kept.problems) = (description.tls, description.problems)
             description = kept
         }
-        let hasLists = state.rulesVersion >= .calendar
-        links[id]?.withheld = hasLists || description.problems == nil ? nil : description
-        description.problems = hasLists ? description.problems.map { ProblemList($0.entries) } : nil
+        let isWhole = state.rulesVersion >= .problems || description.problems == nil
+        links[id]?.withheld = isWhole ? nil : description
+        description.problems = description.problems?.stored(under: state.rulesVersion)
         // An earlier description may still be on its way into the log.
         if known == description, !queue.contains(.description(node)) { return }
         queue.add(.description(node), [.describeNode(node, description)], nil, on: id)

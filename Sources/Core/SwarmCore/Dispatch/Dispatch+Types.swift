@@ -161,7 +161,7 @@ extension Dispatch {
         /// What the node wants on attachable networks.
         var attachments: [AttachmentRequest] = []
         var level = NodeLevel.first
-        /// The node's description, while the rules have no field for its problems.
+        /// The node's description, while the rules lack fields for its problems.
         var withheld: NodeDescription?
         /// The node's tasks that wait for other nodes before they stop.
         var drains: [TaskID: Drain] = [:]

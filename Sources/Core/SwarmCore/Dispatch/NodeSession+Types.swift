@@ -1,4 +1,4 @@
-import Base
+package import Base
 
 extension NodeSession {
     package enum Input: Sendable {
@@ -17,7 +17,7 @@ extension NodeSession {
         case opened
         case received(DispatchMessage)
         /// The connection ended, or there was none; the text says why. Not after `close`.
-        case closed(String)
+        case closed(Complaint)
         /// The node's certificate, with the part of its validity that is over; negative before it.
         case certified(age: Duration, lifetime: Duration)
         /// This machine's clock was set forward, or back.
@@ -62,7 +62,7 @@ extension NodeSession {
         /// No node is left to wait for; `isConfirmed` is false if some could not be asked.
         case drained(TaskID, isConfirmed: Bool)
         /// Why there is no session, for the operator; nil once there is one.
-        case trouble(String?)
+        case trouble(Complaint?)
     }
 
     package enum WakeReason: Hashable, Sendable {

@@ -51,7 +51,7 @@ package struct NodeSession: ~Copyable, Engine {
     /// When the beat was sent that has no answer yet.
     private var beat: Moment?
     private var isIsolated = true
-    private var trouble: String?
+    private var trouble: Complaint?
     private var renewal = CertificateRenewal()
     private var outputs = Deque<Output>()
 
@@ -178,7 +178,9 @@ package struct NodeSession: ~Copyable, Engine {
     private mutating func connect(at now: Moment) {
         guard let manager = search.best else {
             limit = .distantFuture
-            return explain("no manager's address is known; leave the swarm and join it again")
+            return explain(
+                Complaint("no manager's address is known", fix: "leave the swarm and join it again")
+            )
         }
         phase = .connecting
         limit = search.begin(at: now)
@@ -203,7 +205,7 @@ package struct NodeSession: ~Copyable, Engine {
     }
 
     /// Waits before the next attempt.
-    private mutating func fail(_ reason: String, isLeaderless: Bool = false, at now: Moment) {
+    private mutating func fail(_ reason: Complaint, isLeaderless: Bool = false, at now: Moment) {
         explain("manager \(search.best ?? ""): \(reason)")
         let end: ManagerSearch.End =
             switch phase {
@@ -220,7 +222,7 @@ package struct NodeSession: ~Copyable, Engine {
         beat = nil
     }
 
-    private mutating func explain(_ reason: String?) {
+    private mutating func explain(_ reason: Complaint?) {
         if trouble == reason { return }
         trouble = reason
         put(.trouble(reason))
@@ -250,7 +252,11 @@ package struct NodeSession: ~Copyable, Engine {
             if refusal.kind == .elsewhere, search.follow(refusal.leader, at: now) {
                 return leave(until: now)
             }
-            fail(refusal.reason, isLeaderless: refusal.kind == .elsewhere, at: now)
+            fail(
+                Complaint(sentence: refusal.reason),
+                isLeaderless: refusal.kind == .elsewhere,
+                at: now
+            )
         case .renewed(let certificate):
             put(.renewed(certificate))
             renewal.isAnswered = true

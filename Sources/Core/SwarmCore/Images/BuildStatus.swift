@@ -1,5 +1,7 @@
+package import Base
+
 /// How far a build is on its way to a node; users see it at the task that waits.
-package enum BuildStatus: Hashable, Sendable, CustomStringConvertible {
+package enum BuildStatus: Hashable, Sendable, Complaining {
     /// Why a copy has ended early.
     package enum Failure: Hashable, Sendable {
         case stalled
@@ -22,11 +24,11 @@ package enum BuildStatus: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// The text for users.
-    package var description: String {
+    package var complaint: Complaint {
         switch self {
         case .present: return "present"
         case .copying(let source, let bytes):
-            return "copying the image from \(source)" + (bytes == 0 ? "" : ": \(bytes >> 20) MiB")
+            return "copying the image from \(source)\(bytes == 0 ? "" : ": \(bytes >> 20) MiB")"
         case .unpacking: return "unpacking the image"
         case .failed(let source, let failure):
             let cause =
@@ -38,8 +40,11 @@ package enum BuildStatus: Hashable, Sendable, CustomStringConvertible {
             return "copying the image from \(source) failed, and is tried again: \(cause)"
         case .lost(let build, let name):
             return
-                "no reachable node has the build \(build.shortDigest) of \(name); start a node that has it, or build and deploy again"
-        case .told(let text): return text
+                Complaint(
+                    "no reachable node has the build \(build.shortDigest) of \(name)",
+                    fix: "start a node that has it, or build and deploy again"
+                )
+        case .told(let text): return "\(text)"
         }
     }
 }

@@ -1,3 +1,5 @@
+import Base
+
 /// A local build that a service has had.
 package struct KnownBuild: Hashable, Sendable {
     /// The `key` of its image's name.
@@ -96,13 +98,17 @@ extension ClusterState {
     }
 
     /// The builds of current and previous specs that no node has; each manager lists them.
-    package var buildProblems: [String] {
+    package var buildProblems: [ServiceProblem] {
         guard !builds.lost.isEmpty else { return [] }
-        return allServices.compactMap(buildProblem)
+        return allServices.compactMap { service in
+            buildProblem(of: service).map {
+                ServiceProblem(service: service.name, problem: Problem(.lostBuild, $0))
+            }
+        }
     }
 
-    func buildProblem(of service: Service) -> String? {
-        if builds.lost.isEmpty || service.isPendingDelete { return nil }
+    private func buildProblem(of service: Service) -> Complaint? {
+        if service.isPendingDelete { return nil }
         if let lost = lostBuild(of: service.spec.task) {
             return "\(service.name) cannot start a task: \(lost)"
         }

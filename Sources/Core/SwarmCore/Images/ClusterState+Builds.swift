@@ -1,3 +1,5 @@
+import Base
+
 /// A successor that needs its predecessor's port or room gets no node until that task has stopped.
 ///
 /// So its build is first copied to that task's node, which says in its description how far it is.

@@ -12,11 +12,15 @@ extension ClusterState {
     package var expectedNodes: [FormerNode] { cluster?.value.expectedNodes ?? [] }
 
     /// A problem for each node of the same machines that is still in Docker's swarm.
-    package var unmovedNodes: [String] {
+    package var unmovedNodes: [Problem] {
         guard !expectedNodes.isEmpty, nodes.contains(where: { $0.value.value.formerID != nil })
         else { return [] }
         return expectedNodes.map {
-            "\($0.hostname) has not moved from Docker's swarm, and may still run its tasks; run 'waggle setup --join' there, or 'docker node rm \($0.hostname)' here"
+            Problem(
+                .unmovedNode,
+                "\($0.hostname) has not moved from Docker's swarm, and may still run its tasks",
+                fix: "run 'waggle setup --join' there, or 'docker node rm \($0.hostname)' here"
+            )
         }
     }
 

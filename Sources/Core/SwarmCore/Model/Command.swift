@@ -112,8 +112,10 @@ package struct RulesVersion: Hashable, Comparable, Sendable {
     package static let reruns = RulesVersion(6)
     /// Records keep their pins and global writers, services their deploys, and nodes their absence.
     package static let pins = RulesVersion(7)
+    /// A node's problem has a kind, a cause and a fix.
+    package static let problems = RulesVersion(8)
     /// The newest version that this build knows.
-    package static let newest = RulesVersion(7)
+    package static let newest = RulesVersion(8)
 
     package static func < (left: RulesVersion, right: RulesVersion) -> Bool { left.raw < right.raw }
 }

@@ -1,3 +1,4 @@
+import SwarmCore
 import Base
 import Configuration
 import Gossip
@@ -30,32 +31,36 @@ enum Reports {
     }
 
     /// The part of the node's problems that the control thread knows.
-    static func problems(_ state: borrowing ControlState) -> [NodeProblem] {
-        var list: [NodeProblem] = []
-        func add(_ check: Finding.Check, _ text: String) { list.append(NodeProblem(check, text)) }
+    static func problems(_ state: borrowing ControlState) -> [Problem] {
+        var list: [Problem] = []
+        func add(_ kind: Problem.Kind, _ cause: Complaint, fix: String = "") {
+            list.append(Problem(kind, cause, fix: fix))
+        }
         let failures = state.server.redirectFailures
         for hosted in sorted(state.keeper.sandboxes) {
             if let why = failures[hosted.slot] {
                 add(
-                    .firewall,
-                    "sandbox \(hosted.sandbox.name) resolves no names, since its table waggle-dns cannot be restored: \(why); restart that container"
+                    .resolverRules,
+                    "sandbox \(hosted.sandbox.name) resolves no names, since its table waggle-dns cannot be restored: \(why)",
+                    fix: "restart that container"
                 )
             }
-            for error in [hosted.error, hosted.filesError].compactMap({ $0 }) {
-                add(.node, "sandbox \(hosted.sandbox.name): \(error)")
+            for error in [hosted.error, hosted.filesError.map { "\($0)" }].compactMap({ $0 }) {
+                add(.sandbox, "sandbox \(hosted.sandbox.name): \(error)")
             }
         }
         for (path, error) in state.keeper.stuckFiles.sorted(by: { $0.key < $1.key }) {
-            add(.node, "\(path): cannot restore the original content: \(error)")
+            add(.sandbox, "\(path): cannot restore the original content: \(error)")
         }
         if state.publication.routes.defaults.isEmpty {
-            add(.upstreams, "no upstreams: only local names resolve")
+            add(.noUpstreams, "no upstreams: only local names resolve")
         }
         if let error = state.saved.problem {
-            add(.disk, "state directory: \(error); free space there, or check its disk")
+            add(.disk, "state directory: \(error)", fix: "free space there, or check its disk")
         }
-        for text in state.gossip.problems + state.gossip.tables.problems { add(.gossip, text) }
-        for text in state.configuration.notYetBuilt { add(.node, text) }
+        list += state.gossip.problems
+        for cause in state.gossip.tables.problems { add(.gossip, cause) }
+        for cause in state.configuration.notYetBuilt { add(.configuration, "\(cause)") }
         return list
     }
 
@@ -75,7 +80,7 @@ enum Reports {
             request: RequestMapping.request(hosted.sandbox),
             origin: hosted.sandbox.origin,
             state: hosted.sockets != nil ? .serving : hasNamespace ? .waiting : .failed,
-            error: hosted.error ?? hosted.filesError,
+            error: hosted.error?.description ?? hosted.filesError,
             address: hosted.sockets.map { "\($0.address)" },
             foundUpstreams: hosted.found.upstreams
         )
@@ -187,7 +192,7 @@ enum Reports {
 
     private static func reports(
         _ owner: DomainName,
-        from endpoint: Endpoint,
+        from endpoint: Names.Endpoint,
         by derivation: NetworkRecords,
         _ isOverruled: Bool,
         _ seen: inout Set<[String]>,
@@ -207,7 +212,7 @@ enum Reports {
     }
 
     /// Whether an endpoint has a name only through its service.
-    private static func isOfService(_ owner: DomainName, _ endpoint: Endpoint) -> Bool {
+    private static func isOfService(_ owner: DomainName, _ endpoint: Names.Endpoint) -> Bool {
         guard let service = endpoint.service else { return false }
         let names = [service.name] + endpoint.aliases
         return names.contains { owner.isAtOrBelow($0) } && owner != endpoint.name
@@ -216,7 +221,7 @@ enum Reports {
 
     /// The name of the node that owns an endpoint.
     static func owner(
-        of endpoint: Endpoint,
+        of endpoint: Names.Endpoint,
         _ state: borrowing ControlState
     ) -> String {
         guard let gossip = endpoint.gossip else { return state.configuration.nodeName }
@@ -227,7 +232,7 @@ enum Reports {
         _ owner: DomainName,
         _ set: RecordSet,
         _ data: RecordData,
-        _ endpoint: Endpoint,
+        _ endpoint: Names.Endpoint,
         _ state: borrowing ControlState
     ) -> RecordReport {
         RecordReport(

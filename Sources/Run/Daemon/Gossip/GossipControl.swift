@@ -1,3 +1,4 @@
+import SwarmCore
 import Base
 import Configuration
 import GossipNode
@@ -124,7 +125,7 @@ actor GossipControl {
                 throw StartupError("gossip.bind: \(settings.bind): \(error); \(advice)")
             }
             // Gossip at the default address was not configured, so its failure is only a warning.
-            await fail("gossip is off: \(settings.bind): \(error); \(advice)")
+            await fail(Complaint("gossip is off: \(settings.bind): \(error)", fix: advice))
         }
     }
 
@@ -159,7 +160,10 @@ actor GossipControl {
             let advice =
                 error.isAddressInUse
                 ? "stop the program that uses it" : "give the node an address of this machine"
-            let problem = "gossip of the swarm: \(plan.settings.bind): \(error); \(advice)"
+            let problem = Complaint(
+                "gossip of the swarm: \(plan.settings.bind): \(error)",
+                fix: advice
+            )
             swarm = nil
             if wasConfigured {
                 try await loop.perform { state in state.forgetSwarm() }
@@ -167,7 +171,7 @@ actor GossipControl {
             } else {
                 await fail(problem)
             }
-            throw StartupError(problem)
+            throw StartupError(problem.cause, fix: problem.fix)
         }
     }
 
@@ -210,7 +214,7 @@ actor GossipControl {
             stateDirectory: configuration.stateDirectory,
             logger: logger
         ) { [loop] in (try? loop.later { state in state.followGossip() }) != nil }
-        for warning in plan.warnings + plan.passing.texts { logger.warning("\(warning)") }
+        for warning in plan.warnings + plan.passing.complaints { logger.warning("\(warning)") }
         running.withLock { $0 = service }
         note.withLock { show($0) }
         try await loop.perform { [memberNews, weak self] state in
@@ -230,12 +234,12 @@ actor GossipControl {
         try await loop.perform { state in state.endGossip() }
     }
 
-    private func fail(_ problem: String) async {
+    private func fail(_ problem: Complaint) async {
         logger.warning("\(problem)")
         // Only a daemon that ends refuses this.
         try? await loop.perform { state in
             state.gossip.plane = .failed
-            state.gossip.problems = [problem]
+            state.gossip.problems = [Problem(.gossip, problem)]
         }
     }
 }

@@ -1,3 +1,4 @@
+package import SwarmCore
 package import Base
 package import Gossip
 
@@ -13,9 +14,6 @@ package struct GossipHealth: Sendable {
     private var silent: [SeedAddress: Bool] = [:]
     /// Names of members that announce the same address as this node.
     private var mirrors: [NodeName: String] = [:]
-
-    /// How the problem begins.
-    static let silence = "gossip: no other member answers; "
 
     /// `isOfSwarm`: whether the swarm decides about the address, instead of the configuration.
     package init(endpoint: SocketEndpoint, isOfSwarm: Bool = false) {
@@ -55,13 +53,13 @@ package struct GossipHealth: Sendable {
         }
     }
 
-    /// One sentence if no other member answers although some are expected; otherwise nil.
+    /// A problem if no other member answers although some are expected; otherwise nil.
     ///
     /// `innerInterface` returns the container interface that has an address, if any.
-    package func problem(innerInterface: (IPAddress) -> String?) -> String? {
+    package func problem(innerInterface: (IPAddress) -> String?) -> Problem? {
         let isAlone = present.isEmpty && (hasLostMembers || !silent.isEmpty)
         guard isAlone || isIsolated else { return nil }
-        return Self.silence + cause(innerInterface)
+        return Problem(.silentGossip, "gossip: no other member answers", fix: cause(innerInterface))
     }
 
     private func cause(_ innerInterface: (IPAddress) -> String?) -> String {

@@ -26,7 +26,7 @@ struct GossipPlan {
     /// Where the swarm's nodes were then; they may be gone.
     private(set) var earlierMembers: [SeedAddress] = []
     /// One sentence each.
-    var warnings: [String] = []
+    var warnings: [Complaint] = []
     private(set) var passing = StartProblems()
 
     /// `keys`: a swarm's; nil for the configured ones.
@@ -97,8 +97,10 @@ struct GossipPlan {
         settings.keys = if let keys { keys } else { try self.keys(gossip, files) }
         if settings.keys.isEmpty, settings.advertised?.address.isPublic == true {
             warnings.append(
-                "gossip: \(settings.advertised.map { "\($0)" } ?? "") is a public address and the "
-                    + "gossip cluster has no key; add gossip.keys"
+                Complaint(
+                    "gossip: \(settings.advertised.map { "\($0)" } ?? "") is a public address and the gossip cluster has no key",
+                    fix: "add gossip.keys"
+                )
             )
         }
     }
@@ -134,7 +136,10 @@ struct GossipPlan {
         }
         if let own = configuration.gossip, !own.join.isEmpty || !own.keys.isEmpty {
             warnings.append(
-                "gossip.join and gossip.keys are not used while this node is in a swarm; remove them"
+                Complaint(
+                    "gossip.join and gossip.keys are not used while this node is in a swarm",
+                    fix: "remove them"
+                )
             )
         }
     }
@@ -205,8 +210,10 @@ struct GossipPlan {
         guard let kept else { return configured }
         if !configured.isEmpty, configured != kept {
             warnings.append(
-                "gossip.keys is not used: commands changed the keys since, and \(files.keysPath) wins; "
-                    + "move it away to use gossip.keys"
+                Complaint(
+                    "gossip.keys is not used: commands changed the keys since, and \(files.keysPath) wins",
+                    fix: "move it away to use gossip.keys"
+                )
             )
         }
         return kept

@@ -1,3 +1,4 @@
+import SwarmCore
 import NodeRuntime
 import Base
 import Gossip
@@ -35,7 +36,7 @@ final class GossipService: Sendable {
     private let overdue = Overdue()
     private let clocks: TableClocks?
     private let logger: Logger
-    private let warnings: [String]
+    private let warnings: [Complaint]
     /// This node's id, the same in all its runs; nil in a serf cluster.
     private let ownID: [UInt8]?
     private let joins = PendingJoins()
@@ -309,18 +310,21 @@ final class GossipService: Sendable {
     }
 
     /// Current problems, one sentence each; a write that has failed is tried again first.
-    var problems: [String] {
+    var problems: [Problem] {
         let (conflicts, claims, health) = state.withLock {
             ($0.conflicts.sorted(), $0.claims, $0.health)
         }
         let silence = health.problem { OwnAddress.innerInterface(of: $0) }
         let passing = state.withLock { state in
             state.passing.review(state.files)
-            return state.passing.texts
+            return state.passing.complaints
         }
-        return warnings + passing + (silence.map { [$0] } ?? [])
-            + conflicts.map { "gossip: two nodes claim the name \($0)" }
-            + claims.map { "gossip: two machines have the name \($0); rename one of them" }
+        var all = warnings + passing
+        all += conflicts.map { "gossip: two nodes claim the name \($0)" }
+        all += claims.map {
+            Complaint("gossip: two machines have the name \($0)", fix: "rename one of them")
+        }
+        return all.map { Problem(.gossip, $0) } + [silence].compactMap(\.self)
     }
 
     /// Changes the keys of a swarm, which are stored nowhere.

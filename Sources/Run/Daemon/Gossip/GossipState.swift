@@ -1,3 +1,4 @@
+import SwarmCore
 import Base
 import Gossip
 import GossipWire
@@ -10,7 +11,7 @@ struct GossipState: ~Copyable {
     /// Nil without gossip.
     var service: GossipService?
     /// One sentence each.
-    var problems: [String] = []
+    var problems: [Problem] = []
     var tables = TableSync(codec: .wire)
     var readers = Readers()
 

@@ -1,3 +1,4 @@
+package import Base
 import LinuxSystem
 
 /// What was wrong with gossip's files at its start; each entry ends with its cause.
@@ -17,11 +18,13 @@ package struct StartProblems: Sendable {
         if lacksTimes { lacksTimes = files.times() == nil }
     }
 
-    /// One sentence each.
-    package var texts: [String] {
+    /// What is still wrong.
+    package var complaints: [Complaint] {
         let times =
-            "gossip.times in the state directory cannot be read; changes from this node are "
-            + "delayed until it has caught up"
+            Complaint(
+                "gossip.times in the state directory cannot be read",
+                fix: "changes from this node are delayed until it has caught up"
+            )
         return [
             incarnation.map { "gossip: cannot store the incarnation number: \($0.why)" },
             lacksTimes ? times : nil,

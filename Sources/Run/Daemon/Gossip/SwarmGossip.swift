@@ -20,10 +20,11 @@ extension SwarmGossip {
             if !ring.isEmpty { return ring }
         } catch {
             throw StartupError(
-                "gossip of the swarm: its keys are damaged: \(error); start a manager"
+                "gossip of the swarm: its keys are damaged: \(error)",
+                fix: "start a manager"
             )
         }
-        throw StartupError("gossip of the swarm: no key is known yet; wait for a manager")
+        throw StartupError("gossip of the swarm: no key is known yet", fix: "wait for a manager")
     }
 }
 

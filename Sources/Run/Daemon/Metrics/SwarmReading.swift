@@ -15,7 +15,7 @@ struct SwarmReading: Sendable {
         /// The number of tasks in each state; under nil, those whose state is unknown.
         let tasks: [TaskState?: Int]
         var networks: [NetworkRoom] = []
-        var volumeProblems: [VolumeProblem] = []
+        var volumeProblems: [ServiceProblem] = []
         /// Their numbers by name; nil for a node whose problems are unknown.
         var nodeProblems: [String: Int?] = [:]
         var serviceProblems: [String: Int] = [:]

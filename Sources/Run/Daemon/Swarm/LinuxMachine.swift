@@ -42,7 +42,7 @@ final class LinuxMachine: Machine {
     var networks: MemberNetworks? { newest.withLock { $0 } }
 
     var hasNetworks: Bool { networks?.tasks.readiness.value.isReady == true }
-    var networkFailure: String? { networks?.tasks.problem }
+    var networkFailure: Complaint? { networks?.tasks.problem }
     var paths: PathMonitor? { networks?.paths }
 
     func replaceGossipID() throws {
@@ -58,7 +58,7 @@ final class LinuxMachine: Machine {
             )
         }
         let engine = await environment.engine.look()
-        if engine.isInSwarm { throw NodeFault(.conflict, engine.problem) }
+        if engine.isInSwarm, let why = engine.problem { throw NodeFault(.conflict, complaint: why) }
     }
 
     func chooseSubnets(bits: Int) async throws -> (pools: [CIDR], gateway: CIDR?) {

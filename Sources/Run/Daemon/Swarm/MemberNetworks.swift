@@ -51,7 +51,7 @@ final class MemberNetworks: Sendable {
     func describe(_ description: inout NodeDescription) {
         encryption.describe(&description, at: node.member?.tunnel)
         description.dataPathAddress = node.member?.tunnel.map { "\($0)" }
-        description.networkProblem = missingFeature.map { ($0.isOnlyMesh, $0.reason) }
+        description.networkProblem = missingFeature.map { ($0.isOnlyMesh, "\($0.reason)") }
         description.publishedAddresses = published.withLock { $0 }
         description.zone = environment.external.value.map { ("\($0.zone)", $0.listen?.port ?? 53) }
         description.zoneAddress = environment.external.value?.listen?.address
@@ -59,9 +59,17 @@ final class MemberNetworks: Sendable {
         description.brokenPaths = Set(paths.broken.keys.map(\.node)).sorted().map { "\($0)" }
     }
 
-    /// The problem with its network's name in place of the id.
-    func named(_ problem: OverlayProblem) -> String {
-        (node.orders.value.assignment ?? Assignment()).describe(problem)
+    /// What does not work, beside the steps that `NetworkUpkeep` retries.
+    func problems(isThorough: Bool) async -> [Problem] {
+        let named = (node.orders.value.assignment ?? Assignment()).describe
+        var all = await clashes(isThorough: isThorough).map { Problem(.subnets, named($0)) }
+        if let missingFeature { all.append(Problem(.kernel, missingFeature.complaint)) }
+        all += (plane.warnings.map(named) + tasks.relay.problems).map { Problem(.firewall, $0) }
+        for taken in plane.takenPorts.prefix(20) {
+            guard case .port(let port) = taken.subject else { continue }
+            all.append(Problem(.port, taken.complaint, port: port.number))
+        }
+        return all + paths.problems + tasks.gates.problems.map { Problem(.gate, $0) }
     }
 
     /// The networks that hide one of the machine's routes.
@@ -240,7 +248,7 @@ final class MemberNetworks: Sendable {
             try await adopt(node.orders.value, hasRebooted: hasRebooted)
             tasks.readiness.publish(.init(isReady: true))
         } catch {
-            tasks.readiness.publish(.init(problem: "\(error)"))
+            tasks.readiness.publish(.init(problem: NodeFault(error).complaint))
             throw error
         }
         await trial

@@ -54,7 +54,8 @@ final class NodeEncryption: Sendable {
             }
             state.withLock { $0 = (keys.publicKey, nil) }
         } catch {
-            let reason = (error as? OverlayProblem)?.reason ?? "cannot store its key: \(error)"
+            let reason =
+                (error as? OverlayProblem)?.reason.description ?? "cannot store its key: \(error)"
             state.withLock { $0 = (nil, reason) }
         }
     }

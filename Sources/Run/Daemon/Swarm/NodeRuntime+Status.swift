@@ -18,7 +18,7 @@ extension NodeRuntime {
         var reading = SwarmReading()
         reading.certificateSeconds = member.identity.secondsLeft
         reading.isEngineUp = parts.agent.map { $0.engine != nil }
-        reading.canRunTasks = parts.agent?.engine != nil && parts.problem == nil
+        reading.canRunTasks = parts.agent?.engine != nil && parts.obstacle == nil
         reading.firewallRestorations = networks?.plane.restorations ?? 0
         reading.brokenPaths = networks?.paths.broken.count ?? 0
         reading.relay = networks?.tasks.relay.flows ?? (0, 0)
@@ -52,7 +52,7 @@ extension NodeRuntime {
         report.engine.socket = settings.engineSocket
         if node.machine.engineVersion != "" { report.engine.version = node.machine.engineVersion }
         if node.machine.engineProblem != "" { report.engine.problem = node.machine.engineProblem }
-        report.problems = await problems(of: node, isThorough: true).map(\.text)
+        report.problems = await problems(isThorough: true).map(\.text)
         switch node.membership {
         case .inactive: return
         case .pending:

@@ -23,7 +23,7 @@ final class TaskInterfaces: TaskNetworks {
         var isReady = false
         var isAdopting = false
         /// Why the last attempt failed.
-        var problem: String?
+        var problem: Complaint?
     }
 
     private static let cgroupBytesMax = 65_536
@@ -74,7 +74,7 @@ final class TaskInterfaces: TaskNetworks {
     }
 
     /// Why no task can be connected; nil if one can, or if that is not known yet.
-    var problem: String? {
+    var problem: Complaint? {
         let state = readiness.value
         let cause = state.isReady ? plane.problem.map { "\($0)" } : state.problem
         return cause.map { "cannot set up container networking: \($0)" }
@@ -85,7 +85,7 @@ final class TaskInterfaces: TaskNetworks {
     func waitUntilReady() async throws {
         for await state in readiness.values() where state.isReady || state.problem != nil { break }
         guard readiness.value.isReady else {
-            throw TaskNotReady(problem ?? "the node is stopping")
+            throw TaskNotReady(problem?.description ?? "the node is stopping")
         }
     }
 

@@ -1,5 +1,5 @@
 import Agent
-import Base
+package import Base
 package import DockerWire
 import HTTPClient
 import JSONWire
@@ -18,10 +18,12 @@ package actor EngineLink {
         /// Headers of the engine's answer to `/_ping`.
         package var features: [DockerReply.Header] = []
         /// Why the engine cannot run tasks.
-        package var problem = ""
+        package var problem: Complaint?
         /// Whether the engine works but must not run tasks, because it is in a swarm itself.
         package var isInSwarm = false
         var isUnreachable = false
+        /// Whether it has not answered yet.
+        var isSlow = false
     }
 
     /// The last answer to a question that is asked once at a time.
@@ -46,7 +48,7 @@ package actor EngineLink {
     private static let lookTimeout = Duration.seconds(1)
     /// After this the doctor takes an engine that has not answered for one that hangs.
     private static let hangTimeout = Duration.seconds(15)
-    package static let slow = "the container engine timed out"
+    private static let slow = "the container engine timed out"
     package static let absent = "engine is null in the configuration"
 
     private let http: HTTPClient?
@@ -88,26 +90,27 @@ package actor EngineLink {
             }
         }
         await wait(for: Self.lookTimeout) { finding.isAsking }
-        if finding.isAsking, finding.value.problem.isEmpty { finding.value.problem = Self.slow }
+        if finding.isAsking, finding.value.problem == nil {
+            (finding.value.problem, finding.value.isSlow) = ("\(Self.slow)", true)
+        }
         return finding.value
     }
 
-    /// Why the engine cannot run tasks and the command that helps, or else its data directory.
-    package func examine() async -> (problem: String?, fix: String?, directory: String?) {
-        guard let http else { return (nil, nil, nil) }
+    /// Why the engine cannot run tasks or else its data directory.
+    package func examine() async -> (problem: Complaint?, isBusy: Bool, directory: String?) {
+        guard let http else { return (nil, false, nil) }
         var found = await look()
         // A busy engine gets a second chance.
-        if found.problem == Self.slow { found = await look() }
-        if found.problem != "" {
+        if found.isSlow { found = await look() }
+        if var problem = found.problem {
             let unit = http.socketPath.contains("podman") ? "podman.socket" : "docker"
-            let isDown =
-                found.isUnreachable
-                || found.problem == Self.slow && .now > askedAt + Self.hangTimeout
-            return (found.problem, isDown ? "systemctl restart \(unit)" : nil, nil)
+            let isDown = found.isUnreachable || found.isSlow && .now > askedAt + Self.hangTimeout
+            if isDown { problem.fix = "systemctl restart \(unit)" }
+            return (problem, found.isSlow && !isDown, nil)
         }
         let info = try? await http.send(HTTPRequest("GET", "/info"), timeoutMilliseconds: 1_000)
         return (
-            nil, nil,
+            nil, false,
             info.flatMap { try? JSONValue(parsing: $0.body) }?["DockerRootDir"]?.stringValue
         )
     }
@@ -189,12 +192,12 @@ package actor EngineLink {
     }
 
     private func ask() async -> Finding {
-        guard let http else { return Finding(problem: Self.absent) }
+        guard let http else { return Finding(problem: "\(Self.absent)") }
         var finding = Finding()
         do throws(EngineProblem) {
             let limit = Duration.milliseconds(EngineProxy.startMilliseconds)
             guard let proxy = try await connect(within: limit)?.get() else {
-                return Finding(problem: Self.slow)
+                return Finding(problem: "\(Self.slow)", isSlow: true)
             }
             finding.features = proxy.features
             let engine = try await EngineClient.connect(http, node)

@@ -32,15 +32,15 @@ package protocol Machine: Sendable {
     /// Whether the kernel has them.
     var hasNetworks: Bool { get }
     /// Why no container can be connected; nil if one can, or if that is not known yet.
-    var networkFailure: String? { get }
+    var networkFailure: Complaint? { get }
     var paths: PathMonitor? { get }
 
     // MARK: Health
 
     /// What is wrong with the name server and gossip.
-    func nameProblems() async -> [NodeProblem]
+    func nameProblems() async -> [Problem]
     /// `isThorough`: whether to read the routes now; otherwise they may be ten seconds old.
-    func networkProblems(isThorough: Bool) async -> [NodeProblem]
+    func networkProblems(isThorough: Bool) async -> [Problem]
     /// The kernel, the tools, the firewall and these directories' disks; it may block.
     func readState(directories: [String], address: IPAddress?) -> MachineState
     /// The destinations of the machine's routes.

@@ -1,3 +1,4 @@
+import SwarmCore
 package import Base
 import DataPlane
 import FoundationEssentials
@@ -12,7 +13,7 @@ package enum MachineReader {
         machine.nftables = output("nft --version")
         machine.hasIPRoute = output("ip -Version") != nil
         machine.known =
-            MachineFeatures.missing().map { [NodeProblem(.kernel, $0.text).finding] } ?? []
+            MachineFeatures.missing().map { [Problem(.kernel, $0.complaint).finding] } ?? []
         let own = (try? NetworkInterfaces.addresses())?.first { $0.address == address }
         if let name = own?.interface, FirewallChain.isPlain(name[...]) { machine.interface = name }
         let rules = output("nft --terse list ruleset") ?? ""

@@ -3,7 +3,7 @@ package import DataPlane
 package import Logging
 package import Node
 package import Overlay
-import SwarmCore
+package import SwarmCore
 import Synchronization
 package import Waiting
 
@@ -24,10 +24,14 @@ package final class PathMonitor: Sendable {
 
     package var vxlanPort: UInt16? { orders.value.swarm.map { UInt16(clamping: $0.vxlanPort) } }
 
-    /// One sentence for each broken path.
-    package var problems: [String] {
+    /// One for each broken path.
+    package var problems: [Problem] {
         broken.sorted { $0.key < $1.key }.prefix(10).map {
-            "\(name(of: $0.key)) is broken: \($0.value.rawValue); run 'waggle doctor' on a manager"
+            Problem(
+                .path,
+                "\(name(of: $0.key)) is broken: \($0.value.rawValue)",
+                fix: "run 'waggle doctor' on a manager"
+            )
         }
     }
 

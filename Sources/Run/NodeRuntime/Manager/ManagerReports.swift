@@ -19,30 +19,35 @@ struct ManagerReports {
 }
 
 extension SwarmManager {
-    /// What the operator should know about the room for the Raft log; nil if there is enough.
-    var diskProblem: String? { raft.status.space.problem }
+    /// What the manager adds to the node's list.
+    var problems: [Problem] {
+        [
+            raft.status.space.problem.map { Problem(.disk, $0) },
+            exclusion.map { Problem(.membership, "swarm: \($0)") },
+        ].compactMap(\.self)
+    }
 
     /// The error for a change while the Raft log has at most so much room; nil if it has more.
     func refusal(from limit: JournalSpace) -> DockerFault? {
         let space = raft.status.space
-        return space < limit ? nil : space.problem.map { DockerFault(507, $0) }
+        return space < limit ? nil : space.problem.map { DockerFault(507, "\($0)") }
     }
 
     /// The error for a change that no leader has taken; a manager without room cannot be elected.
     package var faultWithoutLeader: DockerFault { refusal(from: .exhausted) ?? .noLeader }
 
     /// Why this manager and others do not talk to each other.
-    var complaints: [String] {
+    var complaints: [(RaftID, Complaint)] {
         raft.status.faults.sorted { $0.key < $1.key }.compactMap { id, fault in
             // `docker node ls` shows managers that are off.
             if case .system = fault { return nil }
-            return "manager \(name(id)) is unreachable: \(fault)"
+            return (id, "manager \(name(id)) is unreachable: \(fault)")
         }
     }
 
     fileprivate var news: [String] {
-        [problem, diskProblem].compactMap { $0 } + raft.status.advice(in: log.consensus)
-            + complaints
+        let own = [exclusion, raft.status.space.problem].compactMap(\.self) + complaints.map(\.1)
+        return own.map(\.description) + raft.status.advice(in: log.consensus)
             + raft.status.news.compactMap { id, news in
                 guard case .lostData(let stored, let left) = news else { return nil }
                 return
@@ -58,13 +63,18 @@ extension SwarmManager {
 }
 
 extension JournalSpace {
-    fileprivate var problem: String? {
+    fileprivate var problem: Complaint? {
         let advice = "free space in the state directory"
         return switch self {
         case .enough: nil
-        case .low: "this manager's disk is nearly full, so it leads only if no other can; \(advice)"
-        case .scarce: "this manager's disk is full, so it accepts only removals; \(advice)"
-        case .exhausted: "this manager's disk is full, and its Raft log too; \(advice)"
+        case .low:
+            Complaint(
+                "this manager's disk is nearly full, so it leads only if no other can",
+                fix: advice
+            )
+        case .scarce:
+            Complaint("this manager's disk is full, so it accepts only removals", fix: advice)
+        case .exhausted: Complaint("this manager's disk is full, and its Raft log too", fix: advice)
         }
     }
 }

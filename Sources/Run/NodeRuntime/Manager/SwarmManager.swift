@@ -189,23 +189,23 @@ package final class SwarmManager: Sendable {
         )
     }
 
-    /// Why the consensus ended by itself; nil while it runs.
-    var failure: RaftNodeError? { raft.status.failure }
-
     /// Why the other managers refuse this one, and what to do; nil if they do not.
-    var problem: String? {
+    var exclusion: Complaint? {
         let status = raft.status
         guard status.leader == nil, status.faults.values.contains(.refused) else { return nil }
         let name = state.node(node)?.hostname ?? "\(node)"
         return
-            "this manager's files are an old copy, and its place among the managers is taken; run "
-            + "\"docker node demote \(name)\" and then \"docker node promote \(name)\" on another one"
+            Complaint(
+                "this manager's files are an old copy, and its place among the managers is taken",
+                fix:
+                    "run \"docker node demote \(name)\" and then \"docker node promote \(name)\" on another one"
+            )
     }
 
     /// Whether this manager has received the swarm's state, or began with it.
     var hasState: Bool { view.hasState(on: node) }
 
-    private var view: ManagerView {
+    var view: ManagerView {
         let (applied, status) = (board.value, raft.status)
         var view = ManagerView(log: log)
         (view.state, view.isLeading, view.leader) = (
@@ -379,16 +379,16 @@ package final class SwarmManager: Sendable {
 }
 
 /// Other nodes cannot reach the manager.
-struct PortProblem: Error, CustomStringConvertible {
+struct PortProblem: Error, Complaining {
     let listen: SocketEndpoint
     let error: SystemError
 
-    var description: String {
+    var complaint: Complaint {
         let advice =
             error.isAddressInUse
             ? "stop the program that uses it, or choose another port with --listen-addr"
             : "choose an address of this machine with --listen-addr"
-        return "port for other nodes, \(listen): \(error); \(advice)"
+        return Complaint("port for other nodes, \(listen): \(error)", fix: advice)
     }
 }
 

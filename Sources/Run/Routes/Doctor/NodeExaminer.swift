@@ -51,10 +51,10 @@ struct NodeExaminer: Sendable {
             swarm.machine.readState(directories: directories, address: swarm.member?.tunnel)
         }
         machine.version = WaggleVersion.text
-        if engine.problem == EngineLink.slow, engine.fix == nil {
+        if engine.isBusy {
             machine.isEngineBusy = true
-        } else {
-            (machine.engineProblem, machine.engineFix) = (engine.problem, engine.fix)
+        } else if let found = engine.problem.map({ Problem(.noEngine, $0).finding }) {
+            (machine.engineProblem, machine.engineFix) = (found.problem, found.fix)
         }
         machine.upstreams = await upstreams
         // The doctor names a stopped engine or a missing tool instead of its effects.
@@ -62,9 +62,9 @@ struct NodeExaminer: Sendable {
         let explained: [Finding.Check] =
             (machine.engineProblem == nil ? [] : [.engine])
             + (hasTools ? [] : [.subnets, .firewall]) + [.kernel]
-        let problems = await swarm.problems(of: swarm.node(), isThorough: true)
+        let problems = await swarm.problems(isThorough: true)
         machine.known += problems.filter { !explained.contains($0.check) }.map(\.finding)
-        machine.lacksAddress = problems.contains(where: \.isLostAddress)
+        machine.lacksAddress = problems.contains { $0.kind == .lostAddress }
         let plugins =
             swarm.manager == nil ? nil : swarm.parts?.agent?.engine?.settings.authorizationPlugins
         machine.known += (plugins ?? []).map {
@@ -80,7 +80,7 @@ struct NodeExaminer: Sendable {
             choice.configured = swarm.machine.gatewaySubnet
             if engine.problem == nil { choice.enginePools = await swarm.engine.addressPools() }
             machine.known +=
-                choice.objection(to: subnet).map { [NodeProblem(.subnets, $0).finding] } ?? []
+                choice.objection(to: subnet).map { [Problem(.subnets, $0).finding] } ?? []
         }
         return machine
     }

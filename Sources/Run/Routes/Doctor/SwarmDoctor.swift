@@ -56,10 +56,7 @@ package struct SwarmDoctor: Sendable {
             check.addFailure(to: &diagnosis)
         }
         let health = SwarmHealth(manager.state, hasLeader: true)
-        let listed = Dictionary(
-            nodes.map { ($0.shownName, health.byNode[$0.id] ?? []) },
-            uniquingKeysWith: +
-        )
+        let ids = Dictionary(grouping: nodes, by: \.shownName).mapValues { $0.map(\.id) }
         // A node that is down has been found already.
         let short = manager.shortfalls.filter { $0.service != nil }.map {
             (Finding(node.machine.name, .service, $0.cause, fix: $0.fix), $0.service)
@@ -71,10 +68,7 @@ package struct SwarmDoctor: Sendable {
             state.findings(on: node.machine.name) + short.map(\.0),
             services: { finding in
                 if case let service?? = subjects[finding] { return [service] }
-                return listed[finding.node]?.first { $0.text.hasPrefix(finding.problem) }?.services
-                    ?? health.byService.filter {
-                        $0.value.contains { $0.hasPrefix(finding.problem) }
-                    }.keys.sorted()
+                return health.services(with: finding.problem, on: ids[finding.node] ?? [])
             }
         )
     }
@@ -222,6 +216,7 @@ package struct SwarmDoctor: Sendable {
                 NodeExaminer.Order(number: place, peers: others, own: peers[place])
             )
         }
+        let health = SwarmHealth(manager.state, hasLeader: true)
         let (members, state) = (await swarm.machine.gossipMembers() ?? [:], manager.state)
         return nodes.enumerated().map { place, node in
             var found = ExaminedNode(
@@ -232,6 +227,7 @@ package struct SwarmDoctor: Sendable {
             found.managerEndpoint = node.manager.flatMap { SocketEndpoint($0.address) }
             found.isDown = state.node(node.id)?.status.state == .down
             found.examination = examinations[place]
+            found.listed = health.byNode[node.id]?.map(\.problem) ?? []
             found.gossip = IPAddress(found.address).flatMap { members[$0] }
             // The node has read its clock somewhere in between.
             if let time = sessions[place]?.ready.unixSeconds {

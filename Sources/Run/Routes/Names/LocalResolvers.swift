@@ -58,7 +58,7 @@ struct LocalResolvers: Sendable {
     }
 
     func problems() async -> [String] {
-        await swarm.problems(of: swarm.node(), isThorough: false).map(\.text)
+        await swarm.problems().map(\.text)
     }
 
     private func required(_ text: String) async throws -> SandboxReport {

@@ -1,3 +1,4 @@
+import Base
 import NodeRuntime
 import Transfers
 package import DockerWire
@@ -43,9 +44,7 @@ extension ServiceRoutes {
         let left = Set(try await propose(change, in: state).volumeProblems)
         return [
             "accepted": .strings(
-                state.volumeProblems.filter { !left.contains($0) }.map {
-                    String($0.text.prefix { $0 != ";" })
-                }
+                state.volumeProblems.filter { !left.contains($0) }.map(\.problem.complaint.cause)
             )
         ]
     }

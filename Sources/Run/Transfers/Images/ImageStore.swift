@@ -1,3 +1,4 @@
+import Base
 import HTTPClient
 import LinuxSystem
 package import Agent

@@ -5,14 +5,9 @@ import Synchronization
 
 /// The packet filters of all containers, with the threads that sweep and watch them.
 final class ContainerFilters: Sendable {
-    /// Why a container's rules could not be loaded.
-    struct Unloaded: Error, CustomStringConvertible {
-        let description: String
-    }
-
     private struct Entry {
         let filter: ContainerFilter
-        var role: Result<FilterRole, Unloaded>
+        var role: Result<FilterRole, Complaint>
     }
 
     private final class Events: Sendable {
@@ -44,7 +39,7 @@ final class ContainerFilters: Sendable {
     }
 
     /// Nil before the first attempt to load its rules.
-    func filter(in path: NamespacePath) throws(Unloaded) -> ContainerFilter? {
+    func filter(in path: NamespacePath) throws(Complaint) -> ContainerFilter? {
         let entry = entries.withLock { $0[path] }
         _ = try entry?.role.get()
         return entry?.filter
@@ -70,9 +65,9 @@ final class ContainerFilters: Sendable {
     }
 
     /// Replaces the rules; runs in the container's namespace, and returns why it failed.
-    func load(_ role: FilterRole, in path: NamespacePath) -> String? {
+    func load(_ role: FilterRole, in path: NamespacePath) -> Complaint? {
         var filter = entries.withLock { $0[path]?.filter }
-        var reason: String?
+        var reason: Complaint?
         do {
             filter = try filter ?? ContainerFilter(table: table)
             var route: AnswerRoute?
@@ -84,11 +79,14 @@ final class ContainerFilters: Sendable {
         } catch let failure as Program.Failure {
             reason = HelperProgram.nft("").complaint(failure)
         } catch let refusal as NetlinkRefusal where refusal.isUnsupported {
-            reason = "\(refusal); publish the ports with mode=host, or see 'waggle doctor'"
+            reason = Complaint(
+                "\(refusal)",
+                fix: "publish the ports with mode=host, or see 'waggle doctor'"
+            )
         } catch {
             reason = "\(error)"
         }
-        let outcome: Result = reason.map { .failure(Unloaded(description: $0)) } ?? .success(role)
+        let outcome: Result = reason.map { .failure($0) } ?? .success(role)
         entries.withLock { $0[path] = filter.map { Entry(filter: $0, role: outcome) } }
         return reason
     }

@@ -21,10 +21,13 @@ extension NodeDescription {
             new.resources?.generic = []
         }
         let longest = labels.first.map { ", such as \($0.key.clipped(to: 64))" } ?? ""
-        let text =
-            "the engine's labels, plugins and generic resources exceed 60 KiB, so managers lack "
-            + "some\(longest); shorten them in daemon.json"
-        new.problems = problems.map { ProblemList([.init(text)] + $0.entries) }
+        let problem =
+            Problem(
+                .configuration,
+                "the engine's labels, plugins and generic resources exceed 60 KiB, so managers lack some\(longest)",
+                fix: "shorten them in daemon.json"
+            )
+        new.problems = problems.map { ProblemList([problem] + $0.entries) }
         return new
     }
 }

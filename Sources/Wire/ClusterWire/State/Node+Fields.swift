@@ -77,24 +77,6 @@ extension NodeDescription: WireMessage {
     }
 }
 
-extension ProblemList: WireMessage {
-    package static var empty: Self { Self() }
-
-    package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
-        coder.messages(1, &entries)
-    }
-}
-
-extension ProblemList.Entry: WireMessage {
-    package static var empty: Self { Self("") }
-
-    package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
-        coder.text(1, &text)
-        coder.number(2, &port)
-        coder.id(3, &task)
-    }
-}
-
 extension NodeDescription.Engine: WireMessage {
     package static var empty: Self { Self() }
 

@@ -92,13 +92,17 @@ extension TableSync {
         case .notAttached: return
         case .tooLong:
             faults.refused.insert(
-                "endpoint \(key) of network \(change.network): its record is too large to announce; "
-                    + "give it fewer aliases or ports"
+                Complaint(
+                    "endpoint \(key) of network \(change.network): its record is too large to announce",
+                    fix: "give it fewer aliases or ports"
+                )
             )
         case .tooMany:
             faults.refused.insert(
-                "network \(change.network): this node has more endpoints than it can announce; "
-                    + "they do not know all of them"
+                Complaint(
+                    "network \(change.network): this node has more endpoints than it can announce",
+                    fix: "they do not know all of them"
+                )
             )
         }
     }

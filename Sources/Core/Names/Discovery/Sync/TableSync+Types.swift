@@ -90,7 +90,7 @@ extension TableSync {
         /// Own endpoints whose entries another node also claims.
         var contested: Set<OwnEndpoint> = []
         /// Why the tables have refused entries.
-        var refused: Set<String> = []
+        var refused: Set<Complaint> = []
         /// When to ask for a new id; nil unless another machine has this node's.
         var nextIdentity: Moment?
     }

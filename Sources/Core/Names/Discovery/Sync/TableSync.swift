@@ -44,19 +44,27 @@ package struct TableSync: ~Copyable {
         self.codec = codec
     }
 
-    /// Problems with announcements, one sentence each.
-    package var problems: [String] {
-        let twin =
-            "gossip: another machine has this node's id; replace node.id in the state directory"
-        return faults.unspeakable.sorted().map {
+    /// Problems with announcements.
+    package var problems: [Complaint] {
+        var all: [Complaint] = faults.unspeakable.sorted().map {
             "network \($0): its name has a '/', so it is not announced to other nodes"
         }
-            + faults.refused.sorted()
-            + faults.contested.sorted { $0.id < $1.id }.map {
-                "endpoint \($0.id) of network \($0.network): another node has one of that id; "
-                    + "change one of the ids"
-            }
-            + (faults.nextIdentity == nil ? [] : [twin])
+        all += faults.refused.sorted()
+        all += faults.contested.sorted { $0.id < $1.id }.map {
+            Complaint(
+                "endpoint \($0.id) of network \($0.network): another node has one of that id",
+                fix: "change one of the ids"
+            )
+        }
+        if faults.nextIdentity != nil {
+            all.append(
+                Complaint(
+                    "gossip: another machine has this node's id",
+                    fix: "replace node.id in the state directory"
+                )
+            )
+        }
+        return all
     }
 
     // MARK: Engine

@@ -50,6 +50,7 @@ extension ClusterState {
     package var allSecrets: [Secret] { secrets.map(\.value.value) }
     package var allConfigs: [Config] { configs.map(\.value.value) }
     package var taskCount: Int { tasks.count }
+    package var nodeCount: Int { nodes.count }
 
     /// The tasks that all services ask for together; it does not overflow.
     package var wantedTaskCount: UInt64 {

@@ -1,13 +1,8 @@
-/// A task that runs away from its data, or waits for data that no node has.
-package struct VolumeProblem: Hashable, Sendable {
-    package let service: String
-    /// The cause, and after a semicolon what to do.
-    package let text: String
-}
+import Base
 
 extension ClusterState {
     /// What the operator has to decide about volumes; each manager lists it.
-    package var volumeProblems: [VolumeProblem] {
+    package var volumeProblems: [ServiceProblem] {
         var copies = OtherCopies(
             diverged: Dictionary(
                 grouping: volumes.allRecords.filter { $0.mark.kind == .diverged },
@@ -54,18 +49,27 @@ extension ClusterState {
         return found.first?.hostname
     }
 
-    private func volumeProblems(of user: VolumeUser, _ copies: inout OtherCopies) -> [VolumeProblem]
-    {
-        var texts: [String] = []
+    private func volumeProblems(
+        of user: VolumeUser,
+        _ copies: inout OtherCopies
+    ) -> [ServiceProblem] {
+        var complaints: [Complaint] = []
         for mount in user.isGlobal ? user.mounts(inSlot: 0) : [] where mount.isPinned {
-            texts += volumes.records(of: mount.name).filter(\.isMissing).map {
-                "the volume \($0.name) of \(user.name) on \($0.hostname) was removed; restore it if you can, then run 'waggle volume accept \(user.name)'"
+            complaints += volumes.records(of: mount.name).filter(\.isMissing).map {
+                Complaint(
+                    "the volume \($0.name) of \(user.name) on \($0.hostname) was removed",
+                    fix: "restore it if you can, then run 'waggle volume accept \(user.name)'"
+                )
             }
             if rulesVersion >= .pins, let other = passedOver(mount, by: user, &copies),
                 countTasks(of: user.service.value.id, where: { $0.value.isServing }) > 0
             {
-                texts.append(
-                    "\(user.name) has no task on \(other), which has data in its volume \(mount.name); let it run there, or go on without that data with 'waggle volume accept \(user.name)'"
+                complaints.append(
+                    Complaint(
+                        "\(user.name) has no task on \(other), which has data in its volume \(mount.name)",
+                        fix:
+                            "let it run there, or go on without that data with 'waggle volume accept \(user.name)'"
+                    )
                 )
             }
         }
@@ -79,14 +83,16 @@ extension ClusterState {
                 let other =
                     (use.isWriter ? diverged?.hostname : nil)
                     ?? (isKnown ? nil : passedOver(mount, by: user, &copies))
-                guard let text = problem(of: use, user, otherData: other) else { continue }
-                if user.isJob || slot == 1 || !tasks(in: use.slot).isEmpty { texts.append(text) }
+                guard let complaint = problem(of: use, user, otherData: other) else { continue }
+                if user.isJob || slot == 1 || !tasks(in: use.slot).isEmpty {
+                    complaints.append(complaint)
+                }
             }
         }
-        return texts.map { VolumeProblem(service: user.name, text: $0) }
+        return complaints.map { ServiceProblem(service: user.name, problem: Problem(.volume, $0)) }
     }
 
-    private func problem(of use: VolumeUse, _ user: VolumeUser, otherData: String?) -> String? {
+    private func problem(of use: VolumeUse, _ user: VolumeUser, otherData: String?) -> Complaint? {
         let record = record(of: use.name, on: use.node)
         var task: String { name(of: use.slot) }
         func advice(_ hostname: String) -> String {
@@ -94,27 +100,42 @@ extension ClusterState {
         }
         if let node = use.awayOn, use.isWriter || !use.isAccepted {
             return
-                "\(task) has started on \(hostname(of: node)), but the data of its volume \(use.name) is on \(record.hostname); \(advice(record.hostname))"
+                Complaint(
+                    "\(task) has started on \(hostname(of: node)), but the data of its volume \(use.name) is on \(record.hostname)",
+                    fix: advice(record.hostname)
+                )
         }
         if record.isMissing || record.wasLost {
             return
-                "the volume \(use.name) of \(task) on \(record.hostname) was removed; restore it if you can, then run 'waggle volume accept \(task)'"
+                Complaint(
+                    "the volume \(use.name) of \(task) on \(record.hostname) was removed",
+                    fix: "restore it if you can, then run 'waggle volume accept \(task)'"
+                )
         }
         if record.mark.kind != .remote,
             record.mark.kind != .current || record.mark.data != use.data,
             volumes.move(of: use.name, on: use.node) == nil
         {
             return
-                "the volume \(use.name) of \(task) on \(record.hostname) is outdated; start the node that has the current copy"
+                Complaint(
+                    "the volume \(use.name) of \(task) on \(record.hostname) is outdated",
+                    fix: "start the node that has the current copy"
+                )
         }
         if let other = otherData {
             return
-                "\(task) uses the volume \(use.name) on \(record.hostname), which has other data on \(other); \(advice(other))"
+                Complaint(
+                    "\(task) uses the volume \(use.name) on \(record.hostname), which has other data on \(other)",
+                    fix: advice(other)
+                )
         }
         guard let other = conflict(of: use, user) else { return nil }
         let there = self.record(of: use.name, on: other.node).hostname
         return
-            "\(task) uses the volume \(use.name) on \(record.hostname), but \(name(of: other.slot)) uses it on \(there); \(advice(there))"
+            Complaint(
+                "\(task) uses the volume \(use.name) on \(record.hostname), but \(name(of: other.slot)) uses it on \(there)",
+                fix: advice(there)
+            )
     }
 
     /// The use of another service that should mean the same data, but is on another node.
