@@ -179,10 +179,16 @@ extension SwarmWorld {
                 propose(commands, .dispatch(number), by: manager)
             case .received(let node): manager.leader?.handle(.received(node), at: now)
             case .registered(let node, let address):
+                promiseEarlyCalls(to: node, by: manager)
                 manager.leader?.handle(.registered(node, address: address), at: now)
             case .lost(let node): manager.leader?.handle(.lost(node), at: now)
             case .left(let node): manager.leader?.handle(.left(node), at: now)
-            case .answer, .endCall, .requestCall: break
+            case .answer(let id, let frame): nodeCalls.open[id]?.answer += frame.text
+            case .endCall(let id, let failure): checkEnd(of: id, failure)
+            case .requestCall(let id, let request):
+                if let place = manager.place {
+                    post(.session(.requestCall(id, request)), to: place)
+                }
             }
         }
         if manager.leader?.needsKeyBytes == true {

@@ -87,4 +87,10 @@ enum SwarmDefect {
     case noNegativeAge
     /// The old root is retired once all new certificates are issued.
     case unconfirmedRoot
+    /// The leader drops a call to a ready node that has no session yet.
+    case droppedEarlyCall
+    /// A node keeps a problem whose cause has ended.
+    case endlessProblem
+    /// A node tells its problems only at the start of a session.
+    case problemsOnlyInHello
 }

@@ -55,7 +55,7 @@ extension SwarmWorld {
         guard let daemon = machines[place].daemon else { return }
         if case .reached = packet { send(up: .opened, on: id) }
         if daemon.call?.link == id { return hear(packet, place) }
-        guard daemon.link == id else { return }
+        guard daemon.link == id else { return hearCaller(packet, on: id, place) }
         checkKnown(packet, to: machines[place])
         switch packet {
         case .reached: feed(.reached, to: place)
@@ -85,7 +85,7 @@ extension SwarmWorld {
             case .renew(let member):
                 if member.isManager { manager(on: place)?.identity = member.identity }
             case .node(let output): perform(output, daemon, place)
-            case .observe: break
+            case .observe: if nodeCalls.isOn { observe(place) }
             case .lookAtManager:
                 if let view = view(of: place) { daemon.engine.handle(.manager(view), at: now) }
             case .manage(let number, let chores):
@@ -151,6 +151,7 @@ extension SwarmWorld {
     private func perform(_ output: NodeSession.Output, _ daemon: SwarmDaemon, _ place: Int) {
         switch output {
         case .connect(let manager): daemon.link = connect(place, to: manager, as: daemon.identity)
+        case .send(.describe) where plan.defect == .problemsOnlyInHello && checks.isBegun: break
         case .send(var message):
             if case .hello(var hello) = message {
                 hello.level = machines[place].version.level
@@ -180,7 +181,9 @@ extension SwarmWorld {
         case .renew: post(.session(.requested(newRequest(place))), to: place, after: 0)
         case .renewed(let text):
             keep(text, daemon, place)
-        case .isolated, .answerCall, .trouble, .leaving, .drained: break
+        case .answerCall(let id, let request, let caller):
+            answerCall(id, request, to: caller, place)
+        case .isolated, .trouble, .leaving, .drained: break
         }
     }
 

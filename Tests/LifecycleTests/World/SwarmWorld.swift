@@ -43,6 +43,8 @@ final class SwarmWorld {
     var links = Links()
     var checks = SwarmChecks()
     var extras = SwarmExtras()
+    var nodeCalls = SwarmNodeCalls()
+    var problems = SwarmProblems()
     private var queue: EventQueue
     private var events = Pool<Event>()
     private var actions: (count: Int, waiting: [Int: (SwarmWorld) -> Void]) = (0, [:])
@@ -106,10 +108,16 @@ final class SwarmWorld {
         if plan.story != nil { tellStory() } else if plan.hasVolumes { operateVolumes() }
         if plan.hasBuilds { operateBuilds() }
         if plan.hasFullDisks { fillDisks() }
+        if nodeCalls.isOn {
+            callNodes()
+            raiseProblems()
+            lookAtProblems()
+        }
         advance(milliseconds: plan.seconds * 1_000)
         recover()
         if plan.story != nil { finishStory() }
         if plan.hasOperators { loseMinorities() }
+        if nodeCalls.isOn { endProblems() }
     }
 
     /// Creates the swarm and its services, and lets all nodes join.
