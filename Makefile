@@ -136,11 +136,11 @@ fuzz: dependencies ## run every fuzz target for SECONDS_PER_TARGET seconds
 	@SECONDS_PER_TARGET=$(SECONDS_PER_TARGET) .ci/fuzz
 
 asan: dependencies ## run the tests under the address sanitizer
-	LSAN_OPTIONS=suppressions="$(CURDIR)/.ci/lsan-suppressions" \
+	WAGGLE_SUITE="unit quick full $$WAGGLE_WITH" LSAN_OPTIONS=suppressions="$(CURDIR)/.ci/lsan-suppressions" \
 		swift test --disable-xctest --no-parallel --sanitize=address --scratch-path .build-asan --filter '$(FILTER)'
 
 tsan: dependencies ## run the tests under the thread sanitizer
-	TSAN_OPTIONS=suppressions="$(CURDIR)/.ci/tsan-suppressions" \
+	WAGGLE_SUITE="unit quick full $$WAGGLE_WITH" TSAN_OPTIONS=suppressions="$(CURDIR)/.ci/tsan-suppressions" \
 		swift test --disable-xctest --no-parallel --sanitize=thread --scratch-path .build-tsan \
 		$(WITHOUT_VERIFIER) --filter '$(FILTER)'
 

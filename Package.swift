@@ -20,28 +20,27 @@ let house: [SwiftSetting] = [
 /// `Span`-returning views need `@_lifetime`, which is still behind a flag; Wire and System only.
 let views: [SwiftSetting] = house + [.enableExperimentalFeature("Lifetimes")]
 
-/// The level of each suite: `quick` is `make test`, and `full` is what `make test-all` adds.
-let levels = [
-    "quick": [
-        "Base", "ClusterWire", "DNSWire", "DockerWire", "Gossip", "GossipWire", "House", "JSONWire",
-        "JournalWire", "Names", "Node", "NodeCore", "Overlay", "Raft", "RaftWire", "Routes",
-        "SwarmCore",
-    ],
-    "full": [
-        "Agent", "ClusterPort", "Daemon", "GossipNode", "HTTPAPI", "HTTPClient", "InProcess",
-        "Journal", "LDNS", "Lifecycle", "LinuxSystem", "Manager", "NameServer", "OpenSSL",
-        "RaftNode", "RaftTrace", "Simulation", "Waggle",
-    ],
-    "peers": ["Cluster", "Peer"],
-    "release": ["Release"],
-]
+/// When a suite runs; `.ci/tests` asks `swift package dump-package` for the suites of a level.
+enum Level: String {
+    /// `swift test`: values only, so all of them can run at once.
+    case unit
+    /// What `make test` adds.
+    case quick
+    /// What `make test-all` adds.
+    case full
+    case peers, release
+}
 
-/// What a build has beyond the product and the first two levels, by the words of `WAGGLE_WITH`: `peers` and
-/// `release` are the tests of these levels, `benchmarks` and `fuzz` what their scripts run, `replay` the fuzz
-/// targets without libFuzzer, `optimised` cores.
-let extras = Set(
-    (Context.environment["WAGGLE_WITH"] ?? "").split(separator: " ").map { String($0) }
-)
+func words(of variable: String) -> Set<String> {
+    Set((Context.environment[variable] ?? "").split(separator: " ").map { String($0) })
+}
+
+/// The suites and levels to build; all are linked into one program.
+let suites = words(of: "WAGGLE_SUITE")
+
+/// What else to build: `peers` and `release` are the programs that these tests start, `benchmarks` and `fuzz`
+/// what their scripts run, `replay` the fuzz targets without libFuzzer, `optimised` cores.
+let extras = words(of: "WAGGLE_WITH").union(suites)
 
 /// Where their tests compute for minutes, optimised in debug builds too, with every assertion. Only for
 /// `.ci/build tests`: a package with such flags cannot be another one's dependency.
@@ -56,7 +55,9 @@ func core(_ name: String, _ uses: [Target.Dependency] = []) -> Target {
         name: name,
         dependencies: uses,
         path: "Sources/Core/\(name)",
-        swiftSettings: house + (unsimulated.contains(name) ? [] : computing)
+        swiftSettings: house + (unsimulated.contains(name) ? [] : computing),
+        // Without optimisation, rounding calls the C library, also in a program that imports none.
+        linkerSettings: [.linkedLibrary("m")]
     )
 }
 
@@ -77,36 +78,29 @@ func shell(_ name: String, _ uses: [Target.Dependency]) -> Target {
     .target(name: name, dependencies: uses, path: "Sources/Shell/\(name)", swiftSettings: house)
 }
 
-func tests(_ name: String, _ uses: [Target.Dependency]) -> Target {
-    .testTarget(
+func run(_ name: String, _ uses: [Target.Dependency]) -> Target {
+    .target(name: name, dependencies: uses, path: "Sources/Run/\(name)", swiftSettings: house)
+}
+
+func testing(_ name: String, _ uses: [Target.Dependency]) -> Target {
+    .target(name: name, dependencies: uses, path: "Sources/Testing/\(name)", swiftSettings: house)
+}
+
+/// Nil unless `WAGGLE_SUITE` chooses the suite.
+func tests(
+    _ name: String,
+    _ level: Level,
+    _ uses: [Target.Dependency],
+    _ settings: [SwiftSetting] = []
+) -> Target? {
+    guard suites.isEmpty ? level == .unit : !suites.isDisjoint(with: [name, level.rawValue]) else {
+        return nil
+    }
+    return .testTarget(
         name: "\(name)Tests",
         dependencies: uses + ["Seeds"],
         path: "Tests/\(name)Tests",
-        swiftSettings: house
-    )
-}
-
-func benchmark(_ name: String, _ uses: [Target.Dependency]) -> Target {
-    .executableTarget(
-        name: "\(name)Benchmarks",
-        dependencies: uses,
-        path: "Sources/Benchmarks/\(name)Benchmarks",
-        swiftSettings: house
-    )
-}
-
-/// A libFuzzer target; it gets its main from `.ci/fuzz`, or else from `CReplay`.
-func fuzz(_ name: String, _ uses: [Target.Dependency]) -> Target {
-    let isReplay = extras.contains("replay")
-    // The package manager defines the second by the first, which the linker does not follow.
-    let entries = ["\(name)_main", "main"]
-    return .executableTarget(
-        name: name,
-        dependencies: uses + ["FuzzInput"] + (isReplay ? ["CReplay"] : []),
-        path: "Sources/Testing/Fuzz/\(name)",
-        swiftSettings: house + [.unsafeFlags(["-parse-as-library"])],
-        linkerSettings: isReplay
-            ? entries.map { .unsafeFlags(["-Xlinker", "--defsym=\($0)=waggle_replay"]) } : []
+        swiftSettings: house + settings
     )
 }
 
@@ -247,65 +241,50 @@ let package = Package(
         ),
 
         // Run: the only place where shells meet.
-        .target(
-            name: "Configuration",
-            dependencies: ["Base", "HTTPAPI", "JSONWire", "Names"],
-            path: "Sources/Run/Configuration",
-            swiftSettings: house
-        ),
-        .target(
-            name: "Transfers",
-            dependencies: [
+        run("Configuration", ["Base", "HTTPAPI", "JSONWire", "Names"]),
+        run(
+            "Transfers",
+            [
                 "Agent", "Base", "ClusterPort", "DockerWire", "HTTPClient", "JSONWire",
                 "LinuxSystem", "OpenSSL", "SwarmCore", "Waiting",
-            ],
-            path: "Sources/Run/Transfers",
-            swiftSettings: house
+            ]
         ),
-        .target(
-            name: "Tasks",
-            dependencies: [
+        run(
+            "Tasks",
+            [
                 "Agent", "Base", "DataPlane", "DockerWire", "Gate", "JSONWire", "LinuxSystem",
                 "Manager", "Names", "Node", "NodeStore", "OpenSSL", "Overlay", "SwarmCore",
                 "Transfers", "Waiting", deque, logging,
-            ],
-            path: "Sources/Run/Tasks",
-            swiftSettings: house
+            ]
         ),
-        .target(
-            name: "NodeRuntime",
-            dependencies: [
-                "Agent", "Base", "ClusterPort", "ClusterWire", "DataPlane", "DockerWire", "Gossip", "HTTPAPI",
-                "HTTPClient", "JSONWire", "Journal", "JournalWire", "LinuxSystem", "Manager", "Names", "Node",
-                "NodeStore", "OpenSSL", "Overlay", "Raft", "RaftNode", "SwarmCore", "Tasks", "Transfers", "Waiting", logging,
-            ],
-            path: "Sources/Run/NodeRuntime",
-            swiftSettings: house
+        run(
+            "NodeRuntime",
+            [
+                "Agent", "Base", "ClusterPort", "ClusterWire", "DataPlane", "DockerWire", "Gossip",
+                "HTTPAPI", "HTTPClient", "JSONWire", "Journal", "JournalWire", "LinuxSystem",
+                "Manager", "Names", "Node", "NodeStore", "OpenSSL", "Overlay", "Raft", "RaftNode",
+                "SwarmCore", "Tasks", "Transfers", "Waiting", logging,
+            ]
         ),
-        .target(
-            name: "Routes",
-            dependencies: [
-                "NodeRuntime",
+        run(
+            "Routes",
+            [
                 "Agent", "Base", "ClusterPort", "DataPlane", "DockerWire", "Gate", "HTTPAPI",
-                "HTTPClient", "JSONWire", "LinuxSystem", "Manager", "Names", "Node", "NodeStore",
-                "OpenSSL", "Overlay", "SwarmCore", "Tasks", "Transfers", "Waiting", logging,
-            ],
-            path: "Sources/Run/Routes",
-            swiftSettings: house
-        ),
-        .target(
-            name: "Daemon",
-            dependencies: [
-                "Base", "Names", "DNSWire", "LinuxSystem", "LDNS", "NameServer", "HTTPAPI",
-                "JSONWire", "Containers", "Gossip", "GossipWire", "GossipNode", "ClusterWire",
-                "Agent", "ClusterPort", "DataPlane", "DockerWire", "HTTPClient", "Journal",
-                "JournalWire", "Manager", "OpenSSL", "Overlay", "Raft", "RaftNode", "SwarmCore",
-                "Configuration", "Node", "NodeRuntime", "NodeStore", "Routes", "Tasks", "Transfers", "Waiting",
+                "HTTPClient", "JSONWire", "LinuxSystem", "Manager", "Names", "Node", "NodeRuntime",
+                "NodeStore", "OpenSSL", "Overlay", "SwarmCore", "Tasks", "Transfers", "Waiting",
                 logging,
-                unixSignals,
-            ],
-            path: "Sources/Run/Daemon",
-            swiftSettings: house
+            ]
+        ),
+        run(
+            "Daemon",
+            [
+                "Agent", "Base", "ClusterPort", "ClusterWire", "Configuration", "Containers",
+                "DNSWire", "DataPlane", "DockerWire", "Gossip", "GossipNode", "GossipWire",
+                "HTTPAPI", "HTTPClient", "JSONWire", "Journal", "JournalWire", "LDNS",
+                "LinuxSystem", "Manager", "NameServer", "Names", "Node", "NodeRuntime", "NodeStore",
+                "OpenSSL", "Overlay", "Raft", "RaftNode", "Routes", "SwarmCore", "Tasks",
+                "Transfers", "Waiting", logging, unixSignals,
+            ]
         ),
         .executableTarget(
             name: "waggle",
@@ -334,192 +313,188 @@ let package = Package(
         ),
 
         // Testing: what only tests need.
-        .target(name: "Seeds", path: "Sources/Testing/Seeds", swiftSettings: house),
-        .target(
-            name: "Boundaries",
-            dependencies: ["Base", "HTTPClient", "JSONWire"],
-            path: "Sources/Testing/Boundaries",
-            swiftSettings: house
-        ),
-        .target(
-            name: "InProcess",
-            dependencies: ["Base", "LinuxSystem", deque],
-            path: "Sources/Testing/InProcess",
-            swiftSettings: house
-        ),
-        .target(
-            name: "SimulatedEngine",
-            dependencies: [
+        testing("Seeds", []),
+        testing("Boundaries", ["Base", "HTTPClient", "JSONWire"]),
+        testing("InProcess", ["Base", "LinuxSystem", deque]),
+        testing(
+            "SimulatedEngine",
+            [
                 "Agent", "Base", "InProcess", "JSONWire", "LinuxSystem", "SwarmCore", nioCore,
-                nioPosix, nioHTTP1,
-            ],
-            path: "Sources/Testing/SimulatedEngine",
-            swiftSettings: house
+                nioHTTP1, nioPosix,
+            ]
         ),
-        .target(
-            name: "SimulatedNetworks",
-            dependencies: [
-                "Agent", "Base", "DataPlane", "HTTPAPI", "Names", "Node", "NodeRuntime", "Overlay", "SwarmCore", "Tasks", "Waiting",
-            ],
-            path: "Sources/Testing/SimulatedNetworks",
-            swiftSettings: house
+        testing(
+            "SimulatedNetworks",
+            [
+                "Agent", "Base", "DataPlane", "HTTPAPI", "Names", "Node", "NodeRuntime", "Overlay",
+                "SwarmCore", "Tasks", "Waiting",
+            ]
         ),
-        .target(
-            name: "VirtualGossip",
-            dependencies: ["Base", "Gossip"],
-            path: "Sources/Testing/VirtualGossip",
-            swiftSettings: house
+        testing("VirtualGossip", ["Base", "Gossip"]),
+        testing("ModelSwarm", ["Base", "DockerWire", "JSONWire", "Raft", "SwarmCore"]),
+        testing(
+            "MemberService",
+            ["Base", "Journal", "LinuxSystem", "OpenSSL", "Raft", "RaftNode"]
         ),
-        .target(
-            name: "ModelSwarm",
-            dependencies: ["Base", "DockerWire", "JSONWire", "Raft", "SwarmCore"],
-            path: "Sources/Testing/ModelSwarm",
-            swiftSettings: house
-        ),
-        .target(
-            name: "MemberService",
-            dependencies: ["Base", "Journal", "LinuxSystem", "OpenSSL", "Raft", "RaftNode"],
-            path: "Sources/Testing/MemberService",
-            swiftSettings: house
-        ),
-        .target(
-            name: "KeyValue",
-            dependencies: ["MemberService", "Raft", trees],
-            path: "Sources/Testing/KeyValue",
-            swiftSettings: house
-        ),
+        testing("KeyValue", ["MemberService", "Raft", trees]),
         .executableTarget(
             name: "raft-trace",
             dependencies: ["Base", "Raft"],
             path: "Sources/Testing/RaftTrace",
             swiftSettings: house
         ),
-        .target(
-            name: "Harness",
-            dependencies: ["Base", "DNSWire", "HTTPAPI", "LinuxSystem"],
-            path: "Sources/Testing/Harness",
-            swiftSettings: house
-        ),
-
-        // Tests: one suite per target, plus the House checks.
-        tests("Base", ["Base"]),
-        tests("Names", ["Base", "Gossip", "GossipWire", "Names"]),
-        tests("Overlay", ["Base", "Overlay"]),
-        tests("DNSWire", ["Base", "DNSWire", "LDNS"]),
-        tests("Gossip", ["Base", "Gossip", "GossipWire", "VirtualGossip"]),
-        tests("Raft", ["Base", "Raft"]),
-        tests("RaftTrace", ["raft-trace"]),
-        tests("SwarmCore", ["Base", "DockerWire", "JSONWire", "ModelSwarm", "Raft", "SwarmCore"]),
-        tests(
-            "NodeCore",
-            [
-                "Base", "DockerWire", "Gossip", "JSONWire", "ModelSwarm", "Names", "Node",
-                "Overlay",
-                "SwarmCore", "VirtualGossip",
-            ]
-        ),
-        tests("RaftWire", ["Base", "Raft", "RaftWire"]),
-        tests("ClusterWire", ["Base", "ClusterWire", "Raft", "SwarmCore"]),
-        tests("GossipWire", ["Base", "Gossip", "GossipWire"]),
-        tests(
-            "GossipNode",
-            ["Base", "Gossip", "GossipWire", "GossipNode", "LinuxSystem", "InProcess"]
-        ),
-        tests(
-            "RaftNode",
-            [
-                "Base", "Journal", "JournalWire", "KeyValue", "LinuxSystem", "MemberService",
-                "OpenSSL", "Raft", "RaftNode", "InProcess",
-            ]
-        ),
-        tests(
-            "Manager",
-            [
-                "Base", "ClusterWire", "Journal", "JSONWire", "LinuxSystem", "Manager", "OpenSSL",
-                "Raft", "RaftNode", "SwarmCore", "InProcess",
-            ]
-        ),
-        tests(
-            "ClusterPort",
-            [
-                "Base", "ClusterPort", "ClusterWire", "InProcess", "LinuxSystem", "Manager",
-                "OpenSSL", "Raft", "SwarmCore",
-            ]
-        ),
-        tests("LinuxSystem", ["Base", "Harness", "LinuxSystem"]),
-        tests("InProcess", ["InProcess", "LinuxSystem"]),
-        tests("JournalWire", ["JournalWire"]),
-        tests("Journal", ["Base", "Journal", "JournalWire", "LinuxSystem", "Simulation"]),
-        tests("LDNS", ["LDNS", "Base", "InProcess"]),
-        tests("OpenSSL", ["LinuxSystem", "OpenSSL"]),
-        tests(
-            "NameServer",
-            [
-                "Base", "Names", "DNSWire", "LinuxSystem", "NameServer", "LDNS", "InProcess",
-            ]
-        ),
-        tests(
-            "Daemon",
-            [
-                "Agent", "Daemon", "Base", "Gossip", "GossipNode", "HTTPAPI", "Harness",
-                "LinuxSystem", "Manager", "Names", "SwarmCore", "Configuration", "Node",
-                "NodeRuntime", "NodeStore", "Waiting", logging,
-            ]
-        ),
-        tests(
-            "Routes",
-            [
-                "Agent", "Base", "Boundaries", "ClusterPort", "NodeRuntime", "DataPlane", "DockerWire",
-                "HTTPAPI", "HTTPClient", "InProcess", "JSONWire", "LinuxSystem", "Names", "Node", "NodeStore",
-                "OpenSSL", "Overlay", "Routes", "SimulatedEngine", "SimulatedNetworks", "SwarmCore",
-                "Tasks", "Transfers", "Waiting", logging,
-            ]
-        ),
-        tests("JSONWire", ["JSONWire"]),
-        tests(
-            "Agent",
-            [
-                "Agent", "Base", "DockerWire", "HTTPClient", "InProcess", "JSONWire", "ModelSwarm",
-                "SimulatedEngine", "SwarmCore",
-            ]
-        ),
-        tests("HTTPClient", ["HTTPClient", "InProcess", nioCore, nioPosix]),
-        tests(
-            "DockerWire",
-            [
-                "Base", "ClusterWire", "DockerWire", "JSONWire", "ModelSwarm", "Names", "Node",
-                "Overlay", "SwarmCore",
-            ]
-        ),
-        tests(
-            "HTTPAPI",
-            ["Base", "HTTPAPI", "HTTPClient", "InProcess", "JSONWire", "Names", nioCore, nioPosix]
-        ),
-        .testTarget(
-            name: "WaggleTests",
-            dependencies: [
-                "Base", "HTTPAPI", "JSONWire", "Journal", "JournalWire", "LinuxSystem", "Names",
-                "waggle", nioCore, nioPosix,
-                "HTTPClient", "KeyValue", "Raft", "RaftNode", "Sodium", "SwarmKitWire", "Node",
-            ],
-            path: "Tests/WaggleTests",
-            swiftSettings: house
-        ),
-        tests("Simulation", ["Base", "Gossip", "Simulation", "SwarmCore"]),
-        .testTarget(
-            name: "LifecycleTests",
-            dependencies: [
-                "Base", "ClusterWire", "Names", "Node", "Overlay", "Raft", "Seeds", "Simulation",
-                "SwarmCore", deque,
-            ],
-            path: "Tests/LifecycleTests",
-            swiftSettings: house + computing
-        ),
-        tests("Node", ["Boundaries", "HTTPAPI", "Harness", "JSONWire", "waggle"]),
-        tests("House", []),
+        testing("Harness", ["Base", "DNSWire", "HTTPAPI", "LinuxSystem"]),
     ],
     swiftLanguageModes: [.v6]
 )
+
+// Tests: one suite per target, plus the House checks.
+package.targets += [
+    tests("Base", .unit, ["Base"]),
+    tests("ClusterWire", .unit, ["Base", "ClusterWire", "Raft", "SwarmCore"]),
+    tests("DNSWire", .unit, ["Base", "DNSWire", "LDNS"]),
+    tests(
+        "DockerWire",
+        .unit,
+        [
+            "Base", "ClusterWire", "DockerWire", "JSONWire", "ModelSwarm", "Names", "Node",
+            "Overlay", "SwarmCore",
+        ]
+    ),
+    tests("Gossip", .unit, ["Base", "Gossip", "GossipWire", "VirtualGossip"]),
+    tests("GossipWire", .unit, ["Base", "Gossip", "GossipWire"]),
+    tests("House", .unit, []),
+    tests("JSONWire", .unit, ["JSONWire"]),
+    tests("JournalWire", .unit, ["JournalWire"]),
+    tests("Names", .unit, ["Base", "Gossip", "GossipWire", "Names"]),
+    tests(
+        "NodeCore",
+        .unit,
+        [
+            "Base", "DockerWire", "Gossip", "JSONWire", "ModelSwarm", "Names", "Node", "Overlay",
+            "SwarmCore", "VirtualGossip",
+        ]
+    ),
+    tests("Overlay", .unit, ["Base", "Overlay"]),
+    tests("Raft", .unit, ["Base", "Raft"]),
+    tests("RaftWire", .unit, ["Base", "Raft", "RaftWire"]),
+    tests(
+        "SwarmCore",
+        .unit,
+        ["Base", "DockerWire", "JSONWire", "ModelSwarm", "Raft", "SwarmCore"]
+    ),
+    tests("Node", .quick, ["Boundaries", "HTTPAPI", "Harness", "JSONWire", "waggle"]),
+    tests(
+        "Routes",
+        .quick,
+        [
+            "Agent", "Base", "Boundaries", "ClusterPort", "DataPlane", "DockerWire", "HTTPAPI",
+            "HTTPClient", "InProcess", "JSONWire", "LinuxSystem", "Names", "Node", "NodeRuntime",
+            "NodeStore", "OpenSSL", "Overlay", "Routes", "SimulatedEngine", "SimulatedNetworks",
+            "SwarmCore", "Tasks", "Transfers", "Waiting", logging,
+        ]
+    ),
+    tests(
+        "Agent",
+        .full,
+        [
+            "Agent", "Base", "DockerWire", "HTTPClient", "InProcess", "JSONWire", "ModelSwarm",
+            "SimulatedEngine", "SwarmCore",
+        ]
+    ),
+    tests(
+        "ClusterPort",
+        .full,
+        [
+            "Base", "ClusterPort", "ClusterWire", "InProcess", "LinuxSystem", "Manager", "OpenSSL",
+            "Raft", "SwarmCore",
+        ]
+    ),
+    tests(
+        "Daemon",
+        .full,
+        [
+            "Agent", "Base", "Configuration", "Daemon", "Gossip", "GossipNode", "HTTPAPI",
+            "Harness", "LinuxSystem", "Manager", "Names", "Node", "NodeRuntime", "NodeStore",
+            "SwarmCore", "Waiting", logging,
+        ]
+    ),
+    tests(
+        "GossipNode",
+        .full,
+        ["Base", "Gossip", "GossipNode", "GossipWire", "InProcess", "LinuxSystem"]
+    ),
+    tests(
+        "HTTPAPI",
+        .full,
+        ["Base", "HTTPAPI", "HTTPClient", "InProcess", "JSONWire", "Names", nioCore, nioPosix]
+    ),
+    tests("HTTPClient", .full, ["HTTPClient", "InProcess", nioCore, nioPosix]),
+    tests("InProcess", .full, ["InProcess", "LinuxSystem"]),
+    tests("Journal", .full, ["Base", "Journal", "JournalWire", "LinuxSystem", "Simulation"]),
+    tests("LDNS", .full, ["Base", "InProcess", "LDNS"]),
+    tests(
+        "Lifecycle",
+        .full,
+        [
+            "Base", "ClusterWire", "Names", "Node", "Overlay", "Raft", "Simulation", "SwarmCore",
+            deque,
+        ],
+        computing
+    ),
+    tests("LinuxSystem", .full, ["Base", "Harness", "LinuxSystem"]),
+    tests(
+        "Manager",
+        .full,
+        [
+            "Base", "ClusterWire", "InProcess", "JSONWire", "Journal", "LinuxSystem", "Manager",
+            "OpenSSL", "Raft", "RaftNode", "SwarmCore",
+        ]
+    ),
+    tests(
+        "NameServer",
+        .full,
+        ["Base", "DNSWire", "InProcess", "LDNS", "LinuxSystem", "NameServer", "Names"]
+    ),
+    tests("OpenSSL", .full, ["LinuxSystem", "OpenSSL"]),
+    tests(
+        "RaftNode",
+        .full,
+        [
+            "Base", "InProcess", "Journal", "JournalWire", "KeyValue", "LinuxSystem",
+            "MemberService", "OpenSSL", "Raft", "RaftNode",
+        ]
+    ),
+    tests("RaftTrace", .full, ["raft-trace"]),
+    tests("Simulation", .full, ["Base", "Gossip", "Simulation", "SwarmCore"]),
+    tests(
+        "Waggle",
+        .full,
+        [
+            "Base", "HTTPAPI", "HTTPClient", "JSONWire", "Journal", "JournalWire", "KeyValue",
+            "LinuxSystem", "Names", "Node", "Raft", "RaftNode", "Sodium", "SwarmKitWire", "waggle",
+            nioCore, nioPosix,
+        ]
+    ),
+    tests(
+        "Cluster",
+        .peers,
+        [
+            "Base", "Harness", "KeyValue", "KeyValueService", "LinuxSystem", "MemberService",
+            "waggle",
+        ]
+    ),
+    tests(
+        "Peer",
+        .peers,
+        [
+            "Agent", "Base", "DNSWire", "DataPlane", "DockerWire", "Gossip", "GossipNode",
+            "GossipWire", "HTTPAPI", "Harness", "JSONWire", "LinuxSystem", "ModelSwarm", "Overlay",
+            "SimulatedEngine", "SwarmCore", "waggle",
+        ]
+    ),
+    tests("Release", .release, ["Base", "DNSWire", "Harness", "LinuxSystem"]),
+].compactMap { $0 }
 
 // A member of a small cluster, in a process of its own.
 if !extras.isDisjoint(with: ["peers", "benchmarks"]) {
@@ -533,26 +508,6 @@ if !extras.isDisjoint(with: ["peers", "benchmarks"]) {
     )
 }
 
-if extras.contains("peers") {
-    package.targets += [
-        tests(
-            "Cluster",
-            [
-                "Base", "Harness", "KeyValue", "KeyValueService", "LinuxSystem", "MemberService",
-                "waggle",
-            ]
-        ),
-        tests(
-            "Peer",
-            [
-                "Agent", "Base", "DataPlane", "DNSWire", "DockerWire", "Gossip", "GossipNode",
-                "GossipWire", "HTTPAPI", "Harness", "JSONWire", "LinuxSystem", "ModelSwarm",
-                "Overlay", "SimulatedEngine", "SwarmCore", "waggle",
-            ]
-        ),
-    ]
-}
-
 if extras.contains("release") {
     package.products.append(
         .library(name: "CMallocCount", type: .dynamic, targets: ["CMallocCount"])
@@ -560,7 +515,6 @@ if extras.contains("release") {
     package.targets += [
         .target(name: "CMallocCount", path: "Sources/Testing/CMallocCount"),
         .executableTarget(name: "CSoak", path: "Sources/Testing/CSoak"),
-        tests("Release", ["Base", "DNSWire", "Harness", "LinuxSystem"]),
     ]
 }
 
@@ -577,70 +531,38 @@ if extras.contains("benchmarks") {
     package.targets += [
         .executableTarget(name: "CEcho", path: "Sources/Benchmarks/CEcho"),
         .executableTarget(name: "CRelay", path: "Sources/Benchmarks/CRelay"),
-        benchmark("Agent", ["Agent", "SimulatedEngine", "SwarmCore"]),
-        benchmark("NameServer", ["CEcho", "CLoad", "CUpstream", "CRelay"]),
-        benchmark(
-            "Gossip",
-            ["Base", "Gossip", "GossipNode", "GossipWire", "LinuxSystem", "OpenSSL"]
-        ),
-        benchmark("Journal", ["Base", "Journal", "JournalWire", "LinuxSystem"]),
-        benchmark("Model", ["Base", "ClusterWire", "Raft", "SwarmCore"]),
         .executableTarget(name: "CTalk", path: "Sources/Benchmarks/CTalk"),
-        benchmark("Overlay", ["Base", "CTalk", "DataPlane", "Harness", "Overlay"]),
-        benchmark(
-            "Port",
-            [
-                "Agent", "Base", "NodeRuntime", "DockerWire", "LinuxSystem", "Node", "NodeStore",
-                "Overlay", "SimulatedEngine", "SimulatedNetworks", "SwarmCore", "Tasks", logging,
-            ]
-        ),
-        benchmark(
-            "Raft",
-            ["Base", "Journal", "KeyValue", "LinuxSystem", "MemberService", "Raft"]
-        ),
-        benchmark("Scale", ["Base", "Names", "DNSWire", "LinuxSystem", "NameServer"]),
-    ]
-}
-
-if !extras.isDisjoint(with: ["fuzz", "replay"]) {
-    package.targets += [
-        .target(name: "CReplay", path: "Sources/Testing/Fuzz/CReplay", publicHeadersPath: "."),
-        .target(
-            name: "FuzzInput",
-            path: "Sources/Testing/Fuzz/FuzzInput",
+        .executableTarget(
+            name: "Benchmarks",
+            dependencies: [
+                "Agent", "Base", "CEcho", "CLoad", "CRelay", "CTalk", "CUpstream", "ClusterWire",
+                "DNSWire", "DataPlane", "DockerWire", "Gossip", "GossipNode", "GossipWire",
+                "Harness", "Journal", "JournalWire", "KeyValue", "LinuxSystem", "MemberService",
+                "NameServer", "Names", "Node", "NodeRuntime", "NodeStore", "OpenSSL", "Overlay",
+                "Raft", "SimulatedEngine", "SimulatedNetworks", "SwarmCore", "Tasks", logging,
+            ],
+            path: "Sources/Benchmarks/Benchmarks",
             swiftSettings: house
         ),
-        fuzz("APIFuzz", ["HTTPAPI", "JSONWire", "Names"]),
-        fuzz("CallFuzz", ["Base", "Node", "Raft", "SwarmCore"]),
-        fuzz("ClusterStateFuzz", ["Base", "ClusterWire", "SwarmCore"]),
-        fuzz("DockerFuzz", ["DockerWire", "JSONWire", "ModelSwarm", "SwarmCore"]),
-        fuzz("GossipPacketFuzz", ["Gossip", "GossipWire"]),
-        fuzz("GossipStreamFuzz", ["Gossip", "GossipWire"]),
-        fuzz("ImageArchiveFuzz", ["DockerWire"]),
-        fuzz("JournalFuzz", ["JournalWire"]),
-        fuzz("JSONFuzz", ["Base", "Configuration", "Daemon", "HTTPAPI", "JSONWire", "Names"]),
-        fuzz("ManagerMessageFuzz", ["Raft", "RaftWire"]),
-        fuzz("NameFuzz", ["Base", "Names"]),
-        fuzz("PrintFuzz", ["DNSWire", "LDNS"]),
-        fuzz("QueryFuzz", ["Base", "Names", "DNSWire", "NameServer"]),
-        fuzz("ReplyFuzz", ["Base", "Names", "DNSWire", "NameServer"]),
-        fuzz("ResolvConfFuzz", ["Base", "Names"]),
-        fuzz("SessionFuzz", ["ClusterWire", "SwarmCore"]),
-        fuzz("SwarmKitFuzz", ["SwarmKitWire"]),
-        fuzz("TableMessageFuzz", ["Gossip", "GossipWire"]),
-        fuzz("TableRecordFuzz", ["Gossip", "GossipWire"]),
-        fuzz("TableStateFuzz", ["Gossip", "GossipWire"]),
-        fuzz("TemplateFuzz", ["SwarmCore"]),
-        fuzz("ScheduleFuzz", ["SwarmCore"]),
-        fuzz("TokenFuzz", ["SwarmCore"]),
-        fuzz("ZoneFuzz", ["Base", "DNSWire", "LDNS"]),
     ]
 }
 
-// All suites are linked into one program, so a build of one suite or level has to leave the others out.
-if let choice = Context.environment["WAGGLE_SUITE"], !choice.isEmpty {
-    let names = (levels[choice] ?? [choice]).map { "\($0)Tests" }
-    package.targets.removeAll { $0.isTest && !names.contains($0.name) }
+// It gets its main from libFuzzer, unless it only replays files.
+if !extras.isDisjoint(with: ["fuzz", "replay"]) {
+    package.targets.append(
+        .executableTarget(
+            name: "Fuzz",
+            dependencies: [
+                "Base", "ClusterWire", "Configuration", "DNSWire", "Daemon", "DockerWire", "Gossip",
+                "GossipWire", "HTTPAPI", "JSONWire", "JournalWire", "LDNS", "ModelSwarm",
+                "NameServer", "Names", "Node", "Raft", "RaftWire", "SwarmCore", "SwarmKitWire",
+            ],
+            path: "Sources/Testing/Fuzz",
+            swiftSettings: house + [
+                extras.contains("replay") ? .define("REPLAY") : .unsafeFlags(["-parse-as-library"])
+            ]
+        )
+    )
 }
 
 // The package manager needs an index of the tests to link them; `.ci/build` writes no other.

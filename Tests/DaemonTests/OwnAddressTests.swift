@@ -1,3 +1,4 @@
+import SwarmCore
 @testable import NodeRuntime
 import Base
 import Daemon
@@ -14,8 +15,8 @@ struct OwnAddressTests {
         _ text: String,
         isUp: Bool = true,
         isLasting: Bool = true
-    ) throws -> InterfaceAddress {
-        InterfaceAddress(
+    ) throws -> LinuxSystem.InterfaceAddress {
+        LinuxSystem.InterfaceAddress(
             interface: name,
             address: try address(text),
             isUp: isUp,
@@ -24,7 +25,7 @@ struct OwnAddressTests {
     }
 
     /// A host with bridges of Docker and Podman, which come first.
-    private static func host() throws -> [InterfaceAddress] {
+    private static func host() throws -> [LinuxSystem.InterfaceAddress] {
         [
             try interface("docker0", "172.17.0.1"), try interface("podman0", "10.88.0.1"),
             try interface("br-0123456789ab", "172.18.0.1"),

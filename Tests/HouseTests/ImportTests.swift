@@ -76,9 +76,7 @@ struct ImportTests {
 @Suite("House rules: one Swift target per C module")
 struct CModuleTests {
     private static let tree = [
-        "Package.swift": #"name: "CLinux" name: "CEcho" "#,
         "Sources/System/CLinux/include/shim.h": "",
-        "Sources/System/CLater/module.modulemap": "",
         "Sources/System/LinuxSystem/A.swift": "import CLinux",
         "Sources/System/LinuxSystem/B.swift": "import CLinux",
         "Sources/Benchmarks/CEcho/include/echo.h": "",
@@ -105,7 +103,8 @@ struct CModuleTests {
 
     @Test("a module in System without an importer is found")
     func unused() {
-        let tree = Self.tree.merging(["Package.swift": #""CLinux" "CLater""#]) { _, new in new }
+        let tree = Self.tree.merging(["Sources/System/CLater/module.modulemap": ""]) { _, new in new
+        }
         #expect(
             ImportCheck.sharedCModules(in: tree).map(\.path) == [
                 "Sources/System/CLater/module.modulemap"

@@ -37,14 +37,12 @@ struct SourceFile {
     }
 
     /// The name of the target: the folder below the room, or below `Tests`.
-    ///
-    /// Fuzz targets are one folder deeper and have names such as `Fuzz/Query`.
     var target: String {
         let parts = path.split(separator: "/").map { String($0) }
         guard parts.count > 2 else { return path }
         if parts[0] == "Tests" { return parts[1] }
         guard parts.count > 3 else { return parts[1] }
-        return parts[2] == "Fuzz" && parts.count > 4 ? "Fuzz/" + parts[3] : parts[2]
+        return parts[2]
     }
 
     /// The imported modules with their lines.

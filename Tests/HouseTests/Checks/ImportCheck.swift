@@ -18,10 +18,7 @@ enum ImportCheck {
     }
 
     /// C modules imported by more than one Swift target, or, in System, by none.
-    ///
-    /// Only modules in the manifest count, so that a folder may be added before its target.
     static func sharedCModules(in sources: [String: String]) -> [Violation] {
-        let manifest = sources["Package.swift"] ?? ""
         let headers = sources.keys.sorted().filter { path in
             path.hasPrefix("Sources/") && (path.hasSuffix(".h") || path.hasSuffix(".modulemap"))
         }
@@ -34,7 +31,7 @@ enum ImportCheck {
         var seen: Set<String> = []
         return headers.compactMap { path -> Violation? in
             let header = SourceFile(path: path, text: "")
-            guard manifest.contains("\"\(header.target)\""),
+            guard
                 seen.insert(header.target).inserted
             else { return nil }
             let targets = (importers[header.target] ?? []).sorted()
