@@ -23,7 +23,7 @@ struct DockerSwarmDirectory {
     init(root: String) { self.root = root }
 
     /// `info`: the engine's answer to `/info`.
-    init(info: JSONValue) { root = info["DockerRootDir"]?.stringValue ?? "/var/lib/docker" }
+    init(info: Docker.Info) { root = info.dockerRootDir ?? "/var/lib/docker" }
 
     /// A small file, parked or not.
     func file(_ name: String) -> [UInt8]? {

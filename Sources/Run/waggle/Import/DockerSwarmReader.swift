@@ -20,7 +20,7 @@ struct DockerSwarmReader {
         for kind in SwarmSpecs.Kind.allCases { lists[kind] = try await get(kind.rawValue) }
         let (nodes, tasks) = (try await get("nodes"), try await get("tasks"))
         let names = await predefinedNetworks()
-        let notes = Self.removeAddedPlacement(from: &lists[.services], in: swarm)
+        let notes = Self.removeAddedPlacement(from: &lists[.services], in: swarm.fields())
         var saved = SavedSwarm(lists, names, swarm: swarm, info: info, nodes: nodes, tasks: tasks)
         saved.notes = notes
         if await api.isWaggle {
@@ -37,13 +37,13 @@ struct DockerSwarmReader {
         }
         if withCredentials {
             let unlockKey = try await get("swarm", "unlockkey")["UnlockKey"]?.stringValue ?? ""
-            let directory = DockerSwarmDirectory(info: info)
+            let directory = DockerSwarmDirectory(info: info.fields())
             saved.takeCredentials(of: lists, from: directory, unlockKey: unlockKey)
             saved.credentials?["Root"] = try root ?? Self.newRoot()
         }
         let all =
             try await saved.notes.map(Consequence.note) + saved.refusals() + saved.losses(in: swarm)
-            + SavedSwarm.unfinished(lists[.services].list, tasks.list)
+            + SavedSwarm.unfinished(.init(reading: lists[.services]), tasks.fields())
         saved.notes = all.map(\.text)
         return (saved, all)
     }
@@ -51,17 +51,20 @@ struct DockerSwarmReader {
     /// Waggle keeps tasks at their data without them. Returns a note for each service.
     private static func removeAddedPlacement(
         from services: inout JSONValue?,
-        in swarm: JSONValue
+        in swarm: Docker.Swarm
     ) -> [String] {
         var notes: [String] = []
         services = .array(
-            services.list.map { old in
-                guard let added = AddedPlacement(of: old, in: swarm) else { return old }
-                var service = old
-                for key in ["Spec", "PreviousSpec"] { service[key] = old[key].map(added.removed) }
-                if service["Spec"] != old["Spec"], let name = old["Spec"].flatMap(SwarmSpecs.name) {
+            [Docker.Service](reading: services).map { old in
+                guard let added = AddedPlacement(of: old, in: swarm) else { return old.json }
+                var service = old.json
+                let spec = added.removed(from: old.spec)
+                (service["Spec"], service["PreviousSpec"]) = (
+                    spec, old.previousSpec.map(added.removed)
+                )
+                if spec != old.spec.json {
                     notes.append(
-                        "service \(name): the constraints and limits that a return has added are left out"
+                        "service \(old.spec.name): the constraints and limits that a return has added are left out"
                     )
                 }
                 return service
@@ -83,7 +86,7 @@ struct DockerSwarmReader {
                 ["networks", name],
                 query: [.init("scope", "swarm")]
             )
-            if let id = network?["Id"]?.stringValue { names[id] = name }
+            if let id = network?.fields(Docker.Object.self).id { names[id] = name }
         }
         return names
     }

@@ -59,7 +59,10 @@ struct ImportCommand: ParsableCommand {
                     consequence.name == nil ? consequence.text.printable() : consequence.line
                 )
             }
-            let engine = LocalDockerd(api: old, info: try await old.docker("GET", ["info"]))
+            let engine = LocalDockerd(
+                api: old,
+                info: try await old.docker("GET", ["info"]).fields()
+            )
             if await old.isWaggle {
                 for note in engine.swarmModeNotes { Console.complain(note.line) }
                 Console.complain(

@@ -19,14 +19,14 @@ extension SavedSwarm {
         var notes = missingNodes.map {
             "node \($0) is down and would keep running its old tasks; bring it back, or name it with --gone"
         }
-        let spec = shown["Spec"]
+        let spec = shown.fields(Docker.Swarm.self).spec
         if credentials == nil {
-            let isLocked = spec?["EncryptionConfig"]?["AutoLockManagers"] == true
+            let isLocked = spec.encryptionConfig.autoLockManagers
             notes.append(
                 "\(isLocked ? "autolock, " : "")secrets and registry passwords are not saved without --key-file"
             )
         }
-        if !(spec?["CAConfig"]?["ExternalCAs"]).list.isEmpty {
+        if !spec.caConfig.externalCAs.isEmpty {
             lost.append(
                 .loss(
                     "external-ca",
@@ -34,7 +34,7 @@ extension SavedSwarm {
                 )
             )
         }
-        if spec?["TaskDefaults"]?["LogDriver"]?["Name"]?.stringValue ?? "" != "" {
+        if spec.taskDefaults.logDriver.name != "" {
             notes.append(
                 "the swarm's default log driver is not carried over; set it in daemon.json"
             )
@@ -45,23 +45,20 @@ extension SavedSwarm {
                 "secret \(name): its value was not found; save again, or import with --secrets"
             )
         }
-        for network in specs[.networks] + [ingress ?? .null]
-        where network["Options"]?["encrypted"] != nil {
+        for network in networks + [ingressNetwork] where network.isEncrypted {
             notes.append(
-                "network \(SwarmSpecs.name(of: network) ?? ""): Waggle encrypts by WireGuard; "
+                "network \(network.name): Waggle encrypts by WireGuard; "
                     + "install wireguard-tools on every node, and open UDP port 4788"
             )
         }
-        return notes.map(Consequence.note) + lost + specs[.services].flatMap(losses(of:))
+        return notes.map(Consequence.note) + lost + services.flatMap(losses(of:))
     }
 
-    private func losses(of service: JSONValue) -> [Consequence] {
-        let name = SwarmSpecs.name(of: service) ?? ""
+    private func losses(of service: Docker.ServiceSpec) -> [Consequence] {
+        let name = service.name
         var notes: [String] = []
         for mount in service.mounts {
-            let (source, target) = (
-                mount["Source"]?.stringValue ?? "", mount["Target"]?.stringValue ?? ""
-            )
+            let (source, target) = (mount.source ?? "", mount.target)
             if source == "" {
                 notes.append("the anonymous volume at \(target) starts empty")
             } else if [".Node.ID", ".Service.ID"].contains(where: { source.contains($0) }) {
@@ -71,8 +68,8 @@ extension SavedSwarm {
             }
         }
         var all = notes.map { Consequence.loss(name, "service \(name): \($0)") }
-        if service["Mode"]?["Replicated"] != nil, (history?[name]?["Tasks"]).list.isEmpty,
-            service.mounts.contains(where: { $0["Source"] != nil })
+        if service.mode.replicated != nil, past(of: name).tasks.isEmpty,
+            service.mounts.contains(where: { $0.source != nil })
         {
             all.append(
                 .note(
@@ -91,24 +88,23 @@ extension SavedSwarm {
     }
 
     /// The updates and jobs that a move would cut off.
-    static func unfinished(_ services: [JSONValue], _ tasks: [JSONValue]) -> [Consequence] {
+    static func unfinished(_ services: [Docker.Service], _ tasks: [Docker.Task]) -> [Consequence] {
         services.compactMap { service in
-            let name = service["Spec"].flatMap(SwarmSpecs.name) ?? ""
+            let name = service.spec.name
             let running = tasks.filter {
-                $0["ServiceID"] == service["ID"]
-                    && ["starting", "running"].contains($0["Status"]?["State"])
+                $0.serviceID == service.id
+                    && ["starting", "running"].contains($0.status.state)
             }
             if running.isEmpty { return nil }
-            if service["JobStatus"] != nil {
+            if service.jobStatus != nil {
                 return .loss(name, "job \(name) is running, and would start again; let it finish")
             }
             guard
                 running.contains(where: {
-                    $0["Spec"]?["ContainerSpec"]
-                        != service["Spec"]?["TaskTemplate"]?["ContainerSpec"]
+                    $0.spec.containerSpec.json != service.spec.taskTemplate.containerSpec.json
                 }),
                 ["updating", "paused", "rollback_started", "rollback_paused"].contains(
-                    service["UpdateStatus"]?["State"]
+                    service.updateStatus.state
                 )
             else { return nil }
             return .loss(
@@ -121,22 +117,21 @@ extension SavedSwarm {
     // MARK: Data
 
     /// The hostnames of the nodes on which a service that is not global has data.
-    func dataNodes(of service: JSONValue) -> [String] {
-        let history = history?[SwarmSpecs.name(of: service) ?? ""]
-        if let homes = history?["Homes"] { return homes.list.compactMap(\.stringValue) }
-        guard service["Mode"]?["Replicated"] != nil,
-            service.mounts.contains(where: { $0["Source"] != nil && $0["ReadOnly"] != true })
+    func dataNodes(of service: Docker.ServiceSpec) -> [String] {
+        let history = past(of: service.name)
+        if let homes = history.homes { return homes }
+        guard service.mode.replicated != nil,
+            service.mounts.contains(where: { $0.source != nil && !$0.readOnly })
         else { return [] }
-        let ids = (history?["Tasks"]).list.map { $0["NodeID"] }
-        return nodes.filter { ids.contains($0["ID"]) }.compactMap { $0["Hostname"]?.stringValue }
-            .sorted()
+        let ids = history.tasks.map(\.nodeID)
+        return members.filter { ids.contains($0.id) }.compactMap(\.hostname).sorted()
     }
 
     /// The services that Docker has started on another node than in an earlier file.
     func tasksMoved(since old: SavedSwarm) -> [Consequence] {
-        specs[.services].compactMap { service in
+        services.compactMap { service in
             let (name, now, before) = (
-                SwarmSpecs.name(of: service) ?? "", dataNodes(of: service),
+                service.name, dataNodes(of: service),
                 old.dataNodes(of: service)
             )
             guard let left = before.first(where: { !now.contains($0) }),
@@ -150,8 +145,8 @@ extension SavedSwarm {
     }
 
     func dataLeft(on gone: [String]) -> [Consequence] {
-        specs[.services].compactMap { service in
-            let name = SwarmSpecs.name(of: service) ?? ""
+        services.compactMap { service in
+            let name = service.name
             return dataNodes(of: service).first(where: gone.contains).map {
                 .loss(name, "service \(name) has data on \($0), which is gone")
             }
@@ -161,11 +156,11 @@ extension SavedSwarm {
     /// What the steps of a move need to know of each service: `grace`, `runs` and `data`.
     var facts: CutOverDriver.Facts {
         var facts: CutOverDriver.Facts = [:]
-        for service in specs[.services] {
-            let (name, nodes) = (SwarmSpecs.name(of: service) ?? "", dataNodes(of: service))
-            let grace = service["TaskTemplate"]?["ContainerSpec"]?["StopGracePeriod"]?.intValue
+        for service in services {
+            let (name, nodes) = (service.name, dataNodes(of: service))
+            let grace = service.taskTemplate.containerSpec.stopGracePeriod
             facts["grace \(name)"] = "\(grace.map { $0 / 1_000_000_000 } ?? 10)"
-            facts["runs \(name)"] = history?[name]?["Running"].map { "\($0)" }
+            facts["runs \(name)"] = past(of: name).running.map { "\($0)" }
             if !nodes.isEmpty { facts["data \(name)"] = nodes.joined(separator: " ") }
         }
         return facts

@@ -11,9 +11,8 @@ extension SavedSwarm {
                 history?[service.key]?[member.key] = member.value
             }
         }
-        for place in nodes.indices {
-            let id = nodes[place]["ID"]?.stringValue ?? ""
-            nodes[place]["FormerID"] = export["formerIDs"]?[id]
+        for (place, node) in members.enumerated() {
+            nodes[place]["FormerID"] = export["formerIDs"]?[node.id]
         }
     }
 
@@ -22,51 +21,51 @@ extension SavedSwarm {
         var new = SavedSwarm(specs: specs)
         (new.credentials, new.ingress) = (credentials, ingress)
         var notes: [String] = []
-        new.specs[.services] = specs[.services].compactMap { service in
+        new.specs[.services] = services.compactMap { service in
             var own: [String] = []
-            defer { notes += own.map { "service \(SwarmSpecs.name(of: service) ?? ""): \($0)" } }
+            defer { notes += own.map { "service \(service.name): \($0)" } }
             if let why = obstacle(to: service) {
                 own = ["left out, since \(why)"]
                 return nil
             }
-            return placed(withoutLabels(service, &own), &own)
+            return placed(withoutLabels(service, &own).fields(), &own)
         }
-        for network in specs[.networks] where network["Options"]?["encrypted"] != nil {
+        for network in networks where network.isEncrypted {
             notes.append(
-                "network \(SwarmSpecs.name(of: network) ?? ""): Docker encrypts by IPsec; allow ESP between the nodes"
+                "network \(network.name): Docker encrypts by IPsec; allow ESP between the nodes"
             )
         }
-        if credentials?["UnlockKey"] ?? "" != "" {
+        if keys.unlockKey != "" {
             notes.append("swarm: lock it with 'docker swarm update --autolock'")
         }
         new.notes = notes
         return new
     }
 
-    private func obstacle(to service: JSONValue) -> String? {
-        let history = history?[SwarmSpecs.name(of: service) ?? ""]
-        if service["Labels"]?[ServiceLabel.schedule] != nil {
+    private func obstacle(to service: Docker.ServiceSpec) -> String? {
+        let history = past(of: service.name)
+        if service.labels[ServiceLabel.schedule] != nil {
             return "Docker has no schedules, and would run it now"
         }
-        let tasks = (history?["Tasks"]).list
-        if service["Mode"]?["ReplicatedJob"] ?? service["Mode"]?["GlobalJob"] != nil
-            || history?["Running"] == nil && tasks.contains(where: { $0["State"] == "complete" })
+        if service.mode.replicatedJob != nil || service.mode.globalJob != nil
+            || history.running == nil && history.tasks.contains(where: { $0.state == "complete" })
         {
             return "Docker would run it again"
         }
         let nodes = dataNodes(of: service)
         guard nodes.count > 1,
             service.mounts.contains(where: {
-                $0["Source"]?.stringValue?.contains(".Task.Slot") == true
+                $0.source?.contains(".Task.Slot") == true
             })
         else { return nil }
         return
             "Docker cannot keep each slot at its volume on \(nodes.joined(separator: ", ")); move them to one node first"
     }
 
-    private func withoutLabels(_ service: JSONValue, _ notes: inout [String]) -> JSONValue {
-        var spec = service
-        for label in (service["Labels"]?.objectValue ?? []).map(\.key)
+    private func withoutLabels(_ service: Docker.ServiceSpec, _ notes: inout [String]) -> JSONValue
+    {
+        var spec = service.json
+        for label in service.labels.keys.sorted()
         where label.hasPrefix("waggle.")
             && ![ServiceLabel.volumes, ServiceLabel.image].contains(label)
         {
@@ -78,9 +77,9 @@ extension SavedSwarm {
                 notes.append("Docker ignores \(label)")
                 continue
             }
-            let others = (spec["EndpointSpec"]?["Ports"]).list.filter {
-                $0["PublishedPort"]?.intValue != port
-            }
+            let others = spec.fields(Docker.ServiceSpec.self).endpointSpec.ports.filter {
+                $0.publishedPort != port
+            }.map(\.json)
             spec["EndpointSpec"]?["Ports"] = .array(others)
             spec["Labels"]?[label] = nil
             notes.append("port \(port) is left out, since Docker would open it on all addresses")
@@ -90,21 +89,21 @@ extension SavedSwarm {
     }
 
     /// With constraints that keep its tasks at their data and their build.
-    private func placed(_ service: JSONValue, _ notes: inout [String]) -> JSONValue {
-        var spec = service
+    private func placed(_ service: Docker.ServiceSpec, _ notes: inout [String]) -> JSONValue {
+        var spec = service.json
         let (hostnames, history) = (
-            nodes.compactMap { $0["Hostname"]?.stringValue },
-            history?[SwarmSpecs.name(of: service) ?? ""]
+            members.compactMap(\.hostname),
+            past(of: service.name)
         )
-        if let constraints = spec["TaskTemplate"]?["Placement"]?["Constraints"] {
+        if case let constraints = service.taskTemplate.placement.constraints, !constraints.isEmpty {
             spec["TaskTemplate"]?["Placement"]?["Constraints"] = .strings(
-                constraints.list.compactMap(\.stringValue).map(namingHost)
+                constraints.map(namingHost)
             )
         }
         var allowed = dataNodes(of: service)
-        if let image = history?["Image"]?.stringValue {
+        if let image = history.image {
             spec["TaskTemplate"]?["ContainerSpec"]?["Image"] = .string(image)
-            if allowed.isEmpty { allowed = (history?["ImageNodes"]).list.compactMap(\.stringValue) }
+            if allowed.isEmpty { allowed = history.imageNodes }
             notes.append(
                 "Docker copies no images, so it runs \(image) where that is; push it to a registry for other nodes"
             )
@@ -112,9 +111,9 @@ extension SavedSwarm {
         if allowed.isEmpty { return spec }
         let own = spec
         spec.constrain(to: allowed, among: hostnames, isForData: allowed == dataNodes(of: service))
-        if let added = AddedPlacement(from: own, to: spec) {
+        if let added = AddedPlacement(from: own.fields(), to: spec.fields()) {
             notes.append(
-                "constrained to \(allowed.joined(separator: ", ")); to undo that: \(added.undoing(for: SwarmSpecs.name(of: service) ?? ""))"
+                "constrained to \(allowed.joined(separator: ", ")); to undo that: \(added.undoing(for: service.name))"
             )
         }
         return spec
@@ -124,10 +123,8 @@ extension SavedSwarm {
     private func namingHost(_ constraint: String) -> String {
         let text = constraint.filter { !$0.isWhitespace }
         guard text.lowercased().hasPrefix("node.id"),
-            case let id = JSONValue.string(String(text.dropFirst(9))),
-            let hostname = nodes.first(where: { $0["ID"] == id || $0["FormerID"] == id })?[
-                "Hostname"
-            ]?.stringValue
+            case let id = String(text.dropFirst(9)),
+            let hostname = members.first(where: { $0.id == id || $0.formerID == id })?.hostname
         else { return constraint }
         return "node.hostname" + text.dropFirst(7).prefix(2) + hostname
     }

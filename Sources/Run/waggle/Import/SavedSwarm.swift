@@ -41,29 +41,26 @@ package struct SavedSwarm: Sendable, Equatable {
     }
 
     /// The node on which the swarm was saved; it becomes the first manager.
-    var manager: JSONValue? { nodes.first { $0["ID"] == swarm?["NodeID"] } }
+    var manager: Member? { members.first { $0.id == origin.nodeID } }
 
     /// The hostnames of the nodes that were down.
     var missingNodes: [String] {
-        nodes.filter { $0["State"] != "ready" }.compactMap { $0["Hostname"]?.stringValue }
+        members.filter { $0.state != "ready" }.compactMap(\.hostname)
     }
 
     /// The value of a secret; nil if the file does not have it.
     package func value(ofSecret name: String) -> [UInt8]? {
-        credentials?["Secrets"]?[name]?.stringValue.flatMap(Base64.decode)
+        keys.secrets[name].flatMap(Base64.decode)
     }
 
     /// The command for each node, with the first manager's last; empty without join tokens.
     func commands(file: String, keyFile: String) -> [(hostname: String, line: String)] {
-        guard let root = credentials?["Root"], let first = manager?["Hostname"]?.stringValue,
-            let address = swarm?["Addr"]?.stringValue
+        guard let root = keys.root, let manager, let first = manager.hostname,
+            let address = origin.addr
         else { return [] }
-        return nodes.filter { $0 != manager }.map { node in
-            let token = root[node["Role"] == "manager" ? "ManagerToken" : "WorkerToken"]
-            return (
-                node["Hostname"]?.stringValue ?? "",
-                "waggle setup --join \(token?.stringValue ?? "") \(address)"
-            )
+        return members.filter { $0.id != manager.id }.map { node in
+            let token = node.role == "manager" ? root.managerToken : root.workerToken
+            return (node.hostname ?? "", "waggle setup --join \(token) \(address)")
         } + [(first, "waggle setup --import \(file) --key-file \(keyFile)")]
     }
 }

@@ -64,12 +64,13 @@ struct SwarmCreation {
                 }
                 if skipped.contains("\(kind.noun) \(name)") { continue }
                 do {
-                    let made = try await create(spec, named: name, kind, ids)
-                    ids[kind]?[name] = made["ID"]?.stringValue ?? made["Id"]?.stringValue
+                    let made = try await create(spec, named: name, kind, ids).fields(
+                        Docker.Object.self
+                    )
+                    ids[kind]?[name] = made.id
                     report(.progress("\(kind.noun) \(name): created"))
                     try didCreate("\(kind.noun) \(name)")
-                    let warnings = made["Warnings"].list + [made["Warning"] ?? .null]
-                    for warning in warnings.compactMap(\.stringValue) where warning != "" {
+                    for warning in made.warnings + [made.warning ?? ""] where warning != "" {
                         report(.note("\(kind.noun) \(name): \(warning)"))
                     }
                 } catch let failure as CommandFailure {
@@ -91,7 +92,7 @@ struct SwarmCreation {
         switch kind {
         case .networks, .configs: break
         // An external driver has the value itself.
-        case .secrets where spec["Driver"]?["Name"]?.stringValue ?? "" != "": break
+        case .secrets where spec.fields(Docker.SecretSpec.self).driver?.name ?? "" != "": break
         case .secrets: spec["Data"] = .string(Base64.encode(try secrets.value(of: name, in: saved)))
         case .services:
             spec = SwarmSpecs.service(spec, ids)
@@ -102,7 +103,7 @@ struct SwarmCreation {
                     body: spec.bytes
                 )
                 request.headers +=
-                    saved.credentials?["RegistryAuths"]?[name]?.stringValue.map {
+                    saved.keys.registryAuths[name].map {
                         [APIHeader("X-Registry-Auth", $0)]
                     } ?? []
                 return try await send(request).document(in: [])
@@ -120,9 +121,9 @@ struct SwarmCreation {
     private func existing(_ kind: SwarmSpecs.Kind) async throws -> [String: String] {
         var ids: [String: String] = [:]
         // The machine's own networks are no obstacle.
-        for object in try await call("GET", [kind.rawValue]).list where object["Scope"] != "local" {
-            let name = object["Name"]?.stringValue ?? object["Spec"]?["Name"]?.stringValue
-            if let name { ids[name] = object["ID"]?.stringValue ?? object["Id"]?.stringValue }
+        for object in try await call("GET", [kind.rawValue]).fields([Docker.Object].self)
+        where object.scope != "local" {
+            ids[object.name ?? object.spec.name] = object.id
         }
         return ids
     }
@@ -146,15 +147,15 @@ struct SwarmCreation {
         }
     }
 
-    private func ingress() async throws -> JSONValue? {
-        try await call("GET", ["networks"]).list.first { $0["Ingress"] == true }
+    private func ingress() async throws -> Docker.Network? {
+        try await call("GET", ["networks"]).fields([Docker.Network].self).first(where: \.ingress)
     }
 
     private func replaceIngress() async throws {
         guard let wanted = saved.ingress else { return }
         if let old = try await ingress() {
-            if old.ingressTraits == wanted.ingressTraits { return }
-            _ = try await call("DELETE", ["networks", old["Id"]?.stringValue ?? ""])
+            if old.ingressTraits == saved.ingressNetwork.ingressTraits { return }
+            _ = try await call("DELETE", ["networks", old.id])
         }
         guard wanted != .null else { return report(.progress("network ingress: removed")) }
         _ = try await call("POST", ["networks", "create"], wanted)
@@ -163,8 +164,7 @@ struct SwarmCreation {
 
     /// Published ports must not lose their encryption without a word.
     private func checkIngress() async throws {
-        guard saved.ingress?["Options"]?["encrypted"] != nil,
-            try await ingress()?["Options"]?["encrypted"] == nil
+        guard saved.ingressNetwork.isEncrypted, try await ingress()?.isEncrypted != true
         else { return }
         throw CommandFailure(
             .failed,
@@ -207,11 +207,10 @@ extension SavedSwarm {
     }
 }
 
-extension JSONValue {
+extension Docker.Network {
     /// What makes two ingress networks differ for their users.
-    fileprivate var ingressTraits: [JSONValue?] {
-        let network = SwarmSpecs.network(self)
-        return [network["Name"], network["Options"]]
-            + (network["IPAM"]?["Config"]).list.map { $0["Subnet"] }
+    fileprivate var ingressTraits: (String, [String: String], [String?]) {
+        let body: Docker.Network = SwarmSpecs.network(self).fields()
+        return (body.name, body.options, body.ipam.config.map(\.subnet))
     }
 }

@@ -37,13 +37,11 @@ package struct SwarmSpecs: Sendable, Equatable {
     /// Reads the API's lists of all objects; `names`: those of further networks, by their ids.
     package init(_ lists: [Kind: JSONValue], _ names: [String: String] = [:]) {
         let objects = lists.mapValues { $0.arrayValue ?? [] }
-        let networks = (objects[.networks] ?? []).filter { $0["Scope"] == "swarm" }
+        let networks = [Docker.Network](reading: lists[.networks]).filter { $0.scope == "swarm" }
         var names = names
-        for network in networks {
-            if let id = network["Id"]?.stringValue { names[id] = network["Name"]?.stringValue }
-        }
+        for network in networks { names[network.id] = network.name }
         // Every swarm has an ingress network.
-        specs[.networks] = networks.filter { $0["Ingress"] != true }.map(Self.network)
+        specs[.networks] = networks.filter { !$0.ingress }.map(Self.network)
         for kind in [Kind.secrets, .configs] {
             specs[kind] = (objects[kind] ?? []).compactMap { $0["Spec"] }
         }
@@ -55,7 +53,8 @@ package struct SwarmSpecs: Sendable, Equatable {
     }
 
     /// The body that creates a network like this one.
-    static func network(_ shown: JSONValue) -> JSONValue {
+    static func network(_ network: Docker.Network) -> JSONValue {
+        let shown = network.json
         var body: JSONValue = [:]
         for key in ["Name", "Driver", "Scope", "Internal", "Attachable", "EnableIPv6", "Labels"] {
             body[key] = shown[key]
@@ -64,8 +63,8 @@ package struct SwarmSpecs: Sendable, Equatable {
         let options = (shown["Options"]?.objectValue ?? [])
             .filter { $0.key != "com.docker.network.driver.overlay.vxlanid_list" }
         body["Options"] = .object(options)
-        if shown["Ingress"] == true { body["Ingress"] = true }
-        if shown["ConfigFrom"]?["Network"]?.stringValue ?? "" == "" {
+        if network.ingress { body["Ingress"] = true }
+        if network.configFrom.network == "" {
             body["IPAM"] = shown["IPAM"]
         } else {
             body["ConfigFrom"] = shown["ConfigFrom"]

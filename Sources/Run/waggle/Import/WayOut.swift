@@ -15,11 +15,11 @@ struct WayOut {
             withCredentials: saved.credentials != nil
         ).saved
         // dockerd removes an ingress network only some time after its answer, so it keeps its own if it can.
-        if wanted.ingress?["Options"] ?? [:] == [:] { wanted.ingress = nil }
+        if wanted.ingressNetwork.options.isEmpty { wanted.ingress = nil }
         wanted.specs[.networks] = wanted.specs[.networks].map { network in
             var network = network
-            guard let subnet = (network["IPAM"]?["Config"]).list.first?["Subnet"],
-                subnet == (existing.ingress?["IPAM"]?["Config"]).list.first?["Subnet"],
+            guard let subnet = network.fields(Docker.Network.self).ipam.config.first?.subnet,
+                subnet == existing.ingressNetwork.ipam.config.first?.subnet,
                 wanted.ingress == nil
             else { return network }
             network["IPAM"]?["Config"] = nil
@@ -33,28 +33,26 @@ struct WayOut {
     }
 
     private func labelNodes() async throws {
-        let nodes = try await api.docker("GET", ["nodes"]).list
-        for old in saved.nodes {
+        let nodes = try await api.nodes()
+        for old in saved.members {
             guard
                 let node = nodes.first(where: {
-                    $0["Description"]?["Hostname"] == old["Hostname"]
-                        && $0["Status"]?["State"] == "ready"
-                }), var spec = node["Spec"]
+                    $0.description.hostname == old.hostname && $0.status.state == "ready"
+                })
             else {
                 Console.complain(
-                    "node \(Table.cell(old["Hostname"])): has not joined; run the command again then, for its labels"
+                    "node \(Table.cell(.optional(old.hostname))): has not joined; run the command again then, for its labels"
                 )
                 continue
             }
-            var labels = spec["Labels"] ?? [:]
-            for label in old["Labels"]?.objectValue ?? [] where labels[label.key] == nil {
-                labels[label.key] = label.value
+            var spec = node.spec.json
+            for (key, value) in old.labels where node.spec.labels[key] == nil {
+                spec.setLabel(key, to: value)
             }
-            spec["Labels"] = labels
-            if spec["Availability"] == "active" {
-                spec["Availability"] = old["Availability"] ?? "active"
+            if node.spec.availability == "active" {
+                spec["Availability"] = .string(old.availability ?? "active")
             }
-            if spec != node["Spec"] { try await api.update("nodes", node, to: spec) }
+            if spec != node.spec.json { try await api.update("nodes", node.json, to: spec) }
         }
     }
 
@@ -62,7 +60,9 @@ struct WayOut {
         SwarmSpecs.Kind.allCases.flatMap { kind in
             wanted.specs[kind].compactMap { spec in
                 guard let name = SwarmSpecs.name(of: spec),
-                    let other = existing.specs[kind].first(where: { $0["Name"] == spec["Name"] })
+                    let other = existing.specs[kind].first(where: {
+                        SwarmSpecs.name(of: $0) == name
+                    })
                 else { return nil }
                 var fields = Self.differingFields(spec, other, at: "")
                 if kind == .secrets {

@@ -8,74 +8,70 @@ struct AddedPlacement {
     /// The service's id follows.
     static let labelPrefix = "waggle.added."
 
-    private var constraints: [JSONValue]
+    private struct Stored: JSONFields {
+        let constraints: [String]
+        let maxReplicas: Int?
+    }
+
+    private var constraints: [String]
     /// The service's own limit of tasks on a node, if it has got 1 instead; 0 for none.
-    private var ownLimit: JSONValue?
+    private var ownLimit: Int?
 
     /// Returns nil if both specs have the same placement.
-    init?(from old: JSONValue, to new: JSONValue) {
-        let (before, after) = (old["TaskTemplate"]?["Placement"], new["TaskTemplate"]?["Placement"])
-        constraints = (after?["Constraints"]).list.filter {
-            !(before?["Constraints"]).list.contains($0)
-        }
-        ownLimit =
-            after?["MaxReplicas"] == before?["MaxReplicas"] ? nil : before?["MaxReplicas"] ?? 0
+    init?(from old: Docker.ServiceSpec, to new: Docker.ServiceSpec) {
+        let (before, after) = (old.taskTemplate.placement, new.taskTemplate.placement)
+        constraints = after.constraints.filter { !before.constraints.contains($0) }
+        ownLimit = after.maxReplicas == before.maxReplicas ? nil : before.maxReplicas
         if constraints.isEmpty, ownLimit == nil { return nil }
     }
 
     /// What earlier returns have added to a listed service; nil if there is no record.
-    init?(of service: JSONValue, in swarm: JSONValue) {
-        guard let text = swarm["Spec"]?["Labels"]?[Self.label(of: service)]?.stringValue,
-            let stored = try? JSONValue(parsing: text)
+    init?(of service: Docker.Service, in swarm: Docker.Swarm) {
+        guard let text = swarm.spec.labels[Self.labelPrefix + service.id],
+            let stored = try? JSONValue(parsing: text).fields(Stored.self)
         else { return nil }
-        (constraints, ownLimit) = (stored["Constraints"].list, stored["MaxReplicas"])
-    }
-
-    private static func label(of service: JSONValue) -> String {
-        labelPrefix + (service["ID"]?.stringValue ?? "")
+        (constraints, ownLimit) = (stored.constraints, stored.maxReplicas)
     }
 
     /// Adds it to the record of a listed service.
-    func record(for service: JSONValue, at api: LocalAPI) async throws {
-        let swarm = try await api.docker("GET", ["swarm"])
+    func record(for service: Docker.Service, at api: LocalAPI) async throws {
+        let swarm: Docker.Swarm = try await api.docker("GET", ["swarm"]).fields()
         let earlier = AddedPlacement(of: service, in: swarm)
         var stored: JSONValue = [
-            "Constraints": .array(
+            "Constraints": .strings(
                 constraints + (earlier?.constraints ?? []).filter { !constraints.contains($0) }
             )
         ]
-        stored["MaxReplicas"] = ownLimit ?? earlier?.ownLimit
-        var spec = swarm["Spec"] ?? [:]
-        var labels = spec["Labels"]?.objectValue.map(JSONValue.object) ?? [:]
-        labels[Self.label(of: service)] = .string("\(stored)")
-        spec["Labels"] = labels
+        stored["MaxReplicas"] = (ownLimit ?? earlier?.ownLimit).map { .integer($0) }
+        var spec = swarm.spec.json
+        spec.setLabel(Self.labelPrefix + service.id, to: "\(stored)")
         try await api.docker(
             "POST",
             ["swarm", "update"],
             spec,
-            query: [.init("version", "\(swarm["Version"]?["Index"] ?? 0)")]
+            query: [.init("version", "\(swarm.version.index)")]
         )
     }
 
     /// A spec without what is still there of it.
-    func removed(from old: JSONValue) -> JSONValue {
-        guard var placement = old["TaskTemplate"]?["Placement"] else { return old }
-        if placement["Constraints"].list.contains(where: constraints.contains) {
-            let own = placement["Constraints"].list.filter { !constraints.contains($0) }
-            placement["Constraints"] = own.isEmpty ? nil : .array(own)
+    func removed(from old: Docker.ServiceSpec) -> JSONValue {
+        let placement = old.taskTemplate.placement
+        var spec = old.json
+        if placement.constraints.contains(where: constraints.contains) {
+            let own = placement.constraints.filter { !constraints.contains($0) }
+            spec["TaskTemplate"]?["Placement"]?["Constraints"] = own.isEmpty ? nil : .strings(own)
         }
-        if let ownLimit, placement["MaxReplicas"] == 1 {
-            placement["MaxReplicas"] = ownLimit == 0 ? nil : ownLimit
+        if let ownLimit, placement.maxReplicas == 1 {
+            spec["TaskTemplate"]?["Placement"]?["MaxReplicas"] =
+                ownLimit == 0 ? nil : .integer(ownLimit)
         }
-        var spec = old
-        spec["TaskTemplate"]?["Placement"] = placement
         return spec
     }
 
     /// The command that removes it.
     func undoing(for service: String) -> String {
         let flags =
-            constraints.compactMap(\.stringValue).map {
+            constraints.map {
                 "--constraint-rm '\($0.replacing("'", with: "'\\''"))'"
             }
             + (ownLimit.map { ["--replicas-max-per-node \($0)"] } ?? [])

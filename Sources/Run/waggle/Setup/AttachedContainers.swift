@@ -8,6 +8,24 @@ import LinuxSystem
 ///
 /// A file beside the parked directory lists them until they are connected and run again.
 struct AttachedContainers {
+    /// A container as the file has it.
+    struct Entry: JSONFields {
+        let json, networks: JSONValue
+        let id, name: String
+        let running: Bool?
+        let autoRemove: Bool
+        let project, foreign: String?
+
+        var containerName: String { String(name.dropFirst()) }
+
+        /// Whether it asks for an address on one of the swarm's networks.
+        var hasAddress: Bool {
+            networks.fields([String: Docker.Container.Attachment].self).values.contains {
+                $0.ipamConfig != nil
+            }
+        }
+    }
+
     /// How long the first manager may take to create a network.
     private static let patienceSeconds = 60
 
@@ -16,65 +34,61 @@ struct AttachedContainers {
     init(beside directory: DockerSwarmDirectory) { path = directory.parkedPath + ".json" }
 
     /// The containers that run or are on a network of the swarm, as the file has them.
-    static func read(at api: LocalAPI) async throws -> [JSONValue] {
-        let networks = try await api.docker("GET", ["networks"]).list
-        let local = networks.filter { $0["Scope"] != "swarm" }.map { $0["Name"]?.stringValue }
-        var all: [JSONValue] = []
-        for listed in try await api.docker(
-            "GET",
-            ["containers", "json"],
-            query: [.init("all", "1")]
-        ).list where listed["Labels"]?["com.docker.swarm.task.id"] == nil {
+    static func read(at api: LocalAPI) async throws -> [Entry] {
+        let networks = try await api.networks()
+        let local = networks.filter { $0.scope != "swarm" }.map(\.name)
+        var all: [Entry] = []
+        for listed in try await api.containers(withStopped: true) where !listed.isTask {
             // It may have been removed meanwhile.
             guard
                 let shown = try? await api.docker(
                     "GET",
-                    ["containers", listed["Id"]?.stringValue ?? "", "json"]
-                )
+                    ["containers", listed.id, "json"]
+                ).fields(Docker.Container.self)
             else { continue }
-            let attached = (shown["NetworkSettings"]?["Networks"]?.objectValue ?? []).filter {
+            let attached = (shown.networkSettings.networks.objectValue ?? []).filter {
                 !local.contains($0.key)
             }
-            var entry = shown.only("Id", "Name")
+            var entry = shown.json.only("Id", "Name")
             entry["Networks"] = .object(
                 attached.map { network in
                     var endpoint = network.value.only("Aliases")
-                    if network.value["IPAMConfig"]?["IPv4Address"] ?? "" != "" {
-                        endpoint["IPAMConfig"] = network.value["IPAMConfig"]?.only("IPv4Address")
+                    if let address = network.value.fields(Docker.Container.Attachment.self)
+                        .ipamConfig?.ipv4Address, address != ""
+                    {
+                        endpoint["IPAMConfig"] = ["IPv4Address": .string(address)]
                     }
                     return JSONMember(network.key, endpoint)
                 }
             )
             (entry["Running"], entry["AutoRemove"]) = (
-                shown["State"]?["Running"], shown["HostConfig"]?["AutoRemove"]
+                .bool(shown.state.running), .bool(shown.hostConfig.autoRemove)
             )
-            entry["Project"] = listed["Labels"]?["com.docker.compose.project"]
-            entry["Foreign"] =
-                networks.first {
-                    $0["Driver"] != "overlay"
-                        && entry["Networks"]?[$0["Name"]?.stringValue ?? ""] != nil
-                }?["Name"]
-            if entry["Running"] == true || !attached.isEmpty { all.append(entry) }
+            entry["Project"] = listed.labels["com.docker.compose.project"].map { .string($0) }
+            entry["Foreign"] = networks.first {
+                $0.driver != "overlay" && attached.map(\.key).contains($0.name)
+            }.map { .string($0.name) }
+            if shown.state.running || !attached.isEmpty { all.append(entry.fields()) }
         }
         return all
     }
 
     /// What a move does to them.
-    static func consequences(for all: [JSONValue], isBack: Bool) -> [Consequence] {
+    static func consequences(for all: [Entry], isBack: Bool) -> [Consequence] {
         all.map { entry in
             let name = entry.containerName
-            if entry["Running"] == true, entry["AutoRemove"] == true {
+            if entry.running == true, entry.autoRemove {
                 return .loss(name, "container \(name) has --rm, and is removed when dockerd stops")
             }
-            if let network = entry["Foreign"]?.stringValue {
+            if let network = entry.foreign {
                 let text =
                     "container \(name) stays down, since \(network) will be only for services; give it a local network"
-                return entry["Running"] == true ? .loss(name, text) : .note(text)
+                return entry.running == true ? .loss(name, text) : .note(text)
             }
-            let fate = entry["Running"] == true ? "is restarted" : "stays stopped"
-            if isBack || entry["Networks"] == [:] { return .note("container \(name) \(fate)") }
+            let fate = entry.running == true ? "is restarted" : "stays stopped"
+            if isBack || entry.networks == [:] { return .note("container \(name) \(fate)") }
             let mending =
-                entry["Project"]?.stringValue.map {
+                entry.project.map {
                     "'docker compose -p \($0) up -d --force-recreate'"
                 } ?? "'docker rm -f \(name)' and its 'docker run' again"
             return .note(
@@ -85,12 +99,14 @@ struct AttachedContainers {
 
     func remember(at api: LocalAPI) async throws {
         try write(
-            try await Self.read(at: api).filter { $0["AutoRemove"] != true && $0["Foreign"] == nil }
+            try await Self.read(at: api).filter { !$0.autoRemove && $0.foreign == nil }
         )
     }
 
-    private func write(_ all: [JSONValue]) throws {
-        if !all.isEmpty { return try DurableFile.replace(path, with: JSONValue.array(all).bytes) }
+    private func write(_ all: [Entry]) throws {
+        if !all.isEmpty {
+            return try DurableFile.replace(path, with: JSONValue.array(all.map(\.json)).bytes)
+        }
         if Console.exists(path) { try FileManager.default.removeItem(atPath: path) }
     }
 
@@ -99,25 +115,27 @@ struct AttachedContainers {
     /// Throws: `CommandFailure` for those that stay in the file for the next run.
     func restart(at api: LocalAPI, besides accepted: [String]) async throws {
         guard Console.exists(path) else { return }
-        let all = try JSONValue(parsing: try TextFile.bytes(path: path, bytesMax: 16 << 20)).list
+        let all = try JSONValue(parsing: try TextFile.bytes(path: path, bytesMax: 16 << 20)).fields(
+            [Entry].self
+        )
         let engine = try await LocalDockerd.required().api
-        var left: [JSONValue] = []
+        var left: [Entry] = []
         // Those with an address first, before another one takes it.
         for entry in all.filter(\.hasAddress) + all.filter({ !$0.hasAddress }) {
             do {
                 if try await engine.status(
                     "GET",
-                    ["containers", entry["Id"]?.stringValue ?? "", "json"]
+                    ["containers", entry.id, "json"]
                 ) == 404 {
                     continue
                 }
                 try await restart(entry, api, engine)
                 SetupCommand.say(
-                    "container \(entry.containerName): \(entry["Networks"] == [:] ? "started" : "connected")"
+                    "container \(entry.containerName): \(entry.networks == [:] ? "started" : "connected")"
                 )
             } catch {
                 Console.complain("container \(entry.containerName): \(SetupCommand.reason(error))")
-                if entry["Running"] != false, !accepted.contains(entry.containerName) {
+                if entry.running != false, !accepted.contains(entry.containerName) {
                     left.append(entry)
                 }
             }
@@ -127,8 +145,8 @@ struct AttachedContainers {
             .refuse(besides: [])
     }
 
-    private func restart(_ entry: JSONValue, _ api: LocalAPI, _ engine: LocalAPI) async throws {
-        let (id, networks) = (entry["Id"]?.stringValue ?? "", entry["Networks"]?.objectValue ?? [])
+    private func restart(_ entry: Entry, _ api: LocalAPI, _ engine: LocalAPI) async throws {
+        let (id, networks) = (entry.id, entry.networks.objectValue ?? [])
         let isWaggle = api.client.socketPath != engine.client.socketPath
         // Its restart policy may have started it without its networks.
         if !networks.isEmpty {
@@ -146,11 +164,11 @@ struct AttachedContainers {
                 ["networks", network.key, "connect"],
                 body,
                 to: api,
-                waits: entry["Running"] != false
+                waits: entry.running != false
             )
         }
         // A worker asks the managers for a network only when the container starts.
-        if entry["Running"] != false {
+        if entry.running != false {
             try await send(["containers", id, "start"], nil, to: api, waits: true)
         }
     }
@@ -177,34 +195,14 @@ struct AttachedContainers {
     static func needingWaggle(
         in engine: LocalDockerd
     ) async throws -> [(name: String, isRunning: Bool)] {
-        let all = try await engine.api.docker(
-            "GET",
-            ["containers", "json"],
-            query: [.init("all", "1")]
-        ).list
-        let pauses = all.filter(LocalContainers.isPause).map {
-            "container:\($0["Id"]?.stringValue ?? "")"
+        let all = try await engine.api.containers(withStopped: true)
+        let pauses = all.filter { LocalContainers.isPause($0.json) }.map { "container:\($0.id)" }
+        return all.filter {
+            !$0.isTask
+                && (GateLabel(of: $0.json)?.opensAlone == false
+                    || pauses.contains($0.hostConfig.networkMode))
         }
-        return all.filter { listed in
-            listed["Labels"]?["com.docker.swarm.task.id"] == nil
-                && (GateLabel(of: listed)?.opensAlone == false
-                    || pauses.contains(listed["HostConfig"]?["NetworkMode"]?.stringValue ?? ""))
-        }
-        .map {
-            (
-                String($0["Names"].list.first?.stringValue?.dropFirst() ?? ""),
-                $0["State"] == "running"
-            )
-        }
-    }
-}
-
-extension JSONValue {
-    fileprivate var containerName: String { String(self["Name"]?.stringValue?.dropFirst() ?? "") }
-
-    /// Whether a standalone container asks for an address on one of the swarm's networks.
-    var hasAddress: Bool {
-        self["Networks"]?.objectValue?.contains { $0.value["IPAMConfig"] != nil } == true
+        .map { (String($0.names.first?.dropFirst() ?? ""), $0.state == "running") }
     }
 }
 

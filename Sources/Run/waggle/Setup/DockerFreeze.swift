@@ -14,22 +14,17 @@ struct DockerFreeze {
 
     /// Returns once no task is on its way to a node.
     func freeze() async throws {
-        try await changeNodes { spec in
-            if spec["Availability"] == "active" {
-                var labels = spec["Labels"] ?? [:]
-                labels[Self.label] = "true"
-                (spec["Availability"], spec["Labels"]) = ("pause", labels)
+        try await changeNodes { old, spec in
+            if old.availability == "active" {
+                spec["Availability"] = "pause"
+                spec.setLabel(Self.label, to: "true")
             }
         }
         try await awaitNothingMissing(seconds: 60) {
-            let ready = try await api.docker("GET", ["nodes"]).list.filter {
-                $0["Status"]?["State"] == "ready"
-            }.map { $0["ID"] }
-            let isStarting = try await wantedTasks().contains {
-                ready.contains($0["NodeID"])
-                    && ["assigned", "accepted", "preparing", "ready"].contains(
-                        $0["Status"]?["State"]
-                    )
+            let ready = try await api.nodes().filter { $0.status.state == "ready" }.map(\.id)
+            let isStarting = try await api.tasks().contains {
+                $0.isWanted && ready.contains($0.nodeID)
+                    && ["assigned", "accepted", "preparing", "ready"].contains($0.status.state)
             }
             return isStarting ? "Docker is starting a task" : nil
         }
@@ -37,33 +32,33 @@ struct DockerFreeze {
 
     /// Lets the tasks start again; a service with data gets constraints for the nodes in `facts`.
     func thaw(_ facts: CutOverDriver.Facts) async throws {
-        var nodes: [JSONValue] = []
+        var nodes: [Docker.Node] = []
         try await awaitNothingMissing(seconds: 300) {
-            nodes = try await api.docker("GET", ["nodes"]).list
+            nodes = try await api.nodes()
             return nil
         }
-        if nodes.contains(where: { $0["Spec"]?["Labels"]?[Self.label] != nil }) {
+        if nodes.contains(where: { $0.spec.labels[Self.label] != nil }) {
             try await resume(nodes, facts)
         }
         try await restoreUpdateSettings()
     }
 
-    private func resume(_ nodes: [JSONValue], _ facts: CutOverDriver.Facts) async throws {
-        let hostnames = nodes.compactMap { $0["Description"]?["Hostname"]?.stringValue }
-        var (prepared, constrained): (Set<JSONValue?>, Set<JSONValue?>) = ([], [])
+    private func resume(_ nodes: [Docker.Node], _ facts: CutOverDriver.Facts) async throws {
+        let hostnames = nodes.compactMap(\.description.hostname)
+        var (prepared, constrained): (Set<String>, Set<String>) = ([], [])
         try await awaitNothingMissing(seconds: 60) {
-            for service in try await api.docker("GET", ["services"]).list
-            where !prepared.contains(service["ID"]) {
+            for service in try await api.services()
+            where !prepared.contains(service.id) {
                 if try await prepare(service, facts, among: hostnames) {
-                    constrained.insert(service["ID"])
+                    constrained.insert(service.id)
                 }
-                prepared.insert(service["ID"])
+                prepared.insert(service.id)
             }
             return nil
         }
         try await awaitNewTasks(of: constrained)
-        try await changeNodes { spec in
-            if spec["Labels"]?[Self.label] != nil {
+        try await changeNodes { old, spec in
+            if old.labels[Self.label] != nil {
                 spec["Availability"] = "active"
                 spec["Labels"]?[Self.label] = nil
             }
@@ -75,16 +70,17 @@ struct DockerFreeze {
     /// It does not ask which tasks have stopped: a manager learns that late, or never from a lost node.
     /// Docker keeps a running task that meets the new constraints.
     private func prepare(
-        _ service: JSONValue,
+        _ service: Docker.Service,
         _ facts: CutOverDriver.Facts,
         among hostnames: [String]
     ) async throws -> Bool {
-        guard var spec = service["Spec"], let name = SwarmSpecs.name(of: spec) else { return false }
+        let (old, name) = (service.spec, service.spec.name)
+        var spec = old.json
         let homes = (facts["data \(name)"] ?? "").split(separator: " ").map { String($0) }
-        let isBound = hostnames.count > 1 && !homes.isEmpty && spec["Mode"]?["Replicated"] != nil
+        let isBound = hostnames.count > 1 && !homes.isEmpty && old.mode.replicated != nil
         if isBound {
             spec.constrain(to: homes, among: hostnames, isForData: true)
-            let added = AddedPlacement(from: service["Spec"] ?? [:], to: spec)
+            let added = AddedPlacement(from: old, to: spec.fields())
             if let added {
                 try await added.record(for: service, at: api)
                 Self.hurryUpdate(of: &spec)
@@ -100,12 +96,11 @@ struct DockerFreeze {
         }
         // Its restart policy would leave it down.
         if facts["runs \(name)"] ?? "0" != "0",
-            spec["TaskTemplate"]?["RestartPolicy"]?["Condition"] ?? "any" != "any"
+            old.taskTemplate.restartPolicy.condition ?? "any" != "any"
         {
-            let forced = spec["TaskTemplate"]?["ForceUpdate"]?.intValue ?? 0
-            spec["TaskTemplate"]?["ForceUpdate"] = .integer(forced &+ 1)
+            spec["TaskTemplate"]?["ForceUpdate"] = .integer(old.taskTemplate.forceUpdate &+ 1)
         }
-        if spec != service["Spec"] { try await api.update("services", service, to: spec) }
+        if spec != old.json { try await api.update("services", service.json, to: spec) }
         return isBound
     }
 
@@ -113,30 +108,28 @@ struct DockerFreeze {
     ///
     /// So such a service has other update settings for a moment, and its own in a label.
     private static func hurryUpdate(of spec: inout JSONValue) {
-        var labels = spec["Labels"] ?? [:]
+        let old: Docker.ServiceSpec = spec.fields()
         let isStepwise =
-            spec["Mode"]?["Replicated"]?["Replicas"] != 1
-            || spec["UpdateConfig"]?["Order"] == "start-first"
-        guard isStepwise, labels[label] == nil else { return }
-        labels[label] = .string("\(spec["UpdateConfig"] ?? .null)")
-        spec["Labels"] = labels
+            old.mode.replicated?.replicas != 1 || old.updateConfig.order == "start-first"
+        guard isStepwise, old.labels[label] == nil else { return }
+        spec.setLabel(label, to: "\(old.updateConfig.json)")
         spec["UpdateConfig"] = [
             "Parallelism": 0, "Order": "stop-first", "FailureAction": "continue",
         ]
     }
 
     /// Returns once no task of these services waits for a node with its earlier constraints.
-    private func awaitNewTasks(of services: Set<JSONValue?>) async throws {
+    private func awaitNewTasks(of services: Set<String>) async throws {
         try await awaitNothingMissing(seconds: 120) {
             let waiting = try await unplacedTasks()
-            let late = try await api.docker("GET", ["services"]).list.first { service in
-                services.contains(service["ID"])
-                    && waiting[service["ID"], default: []].contains {
-                        $0["Spec"]?["Placement"] != service["Spec"]?["TaskTemplate"]?["Placement"]
+            let late = try await api.services().first { service in
+                services.contains(service.id)
+                    && waiting[service.id, default: []].contains {
+                        $0.spec.placement.json != service.spec.taskTemplate.placement.json
                     }
             }
-            return late?["Spec"].flatMap(SwarmSpecs.name).map {
-                "a task of \($0) could start without its data"
+            return late.map {
+                "a task of \($0.spec.name) could start without its data"
             }
         }
     }
@@ -147,14 +140,14 @@ struct DockerFreeze {
         try await awaitNothingMissing(seconds: 180) {
             let waiting = try await unplacedTasks()
             var missing: String?
-            for service in try await api.docker("GET", ["services"]).list {
-                var spec = service["Spec"] ?? [:]
-                let (name, own) = (SwarmSpecs.name(of: spec) ?? "", spec["Labels"]?[Self.label])
+            for service in try await api.services() {
+                var spec = service.spec.json
+                let (name, own) = (service.spec.name, service.spec.labels[Self.label])
                 // A second update keeps a rollback from bringing the other settings back.
-                if own ?? service["PreviousSpec"]?["Labels"]?[Self.label] == nil { continue }
+                if own ?? service.previousSpec?.labels[Self.label] == nil { continue }
                 missing = "Docker has not placed all tasks of \(name)"
-                if let own = own?.stringValue {
-                    if waiting[service["ID"]] != nil {
+                if let own {
+                    if waiting[service.id] != nil {
                         if .now < limit { continue }
                         SetupCommand.say(
                             "service \(name): once its nodes are back, run 'docker service update --force \(name)'"
@@ -163,32 +156,27 @@ struct DockerFreeze {
                     spec["UpdateConfig"] = try JSONValue(parsing: own)
                     spec["Labels"]?[Self.label] = nil
                 }
-                try await api.update("services", service, to: spec)
+                try await api.update("services", service.json, to: spec)
             }
             return missing
         }
     }
 
     /// By the ids of their services.
-    private func unplacedTasks() async throws -> [JSONValue?: [JSONValue]] {
-        Dictionary(grouping: try await wantedTasks().filter { $0["NodeID"] == nil }) {
-            $0["ServiceID"]
-        }
-    }
-
-    private func wantedTasks() async throws -> [JSONValue] {
-        try await api.docker("GET", ["tasks"]).list.filter {
-            ["ready", "running"].contains($0["DesiredState"])
-        }
+    private func unplacedTasks() async throws -> [String: [Docker.Task]] {
+        Dictionary(
+            grouping: try await api.tasks().filter { $0.isWanted && $0.nodeID == "" },
+            by: \.serviceID
+        )
     }
 
     /// Another writer may change a node's version at any time, so a failed round is repeated.
-    private func changeNodes(_ change: (inout JSONValue) -> Void) async throws {
+    private func changeNodes(_ change: (Docker.Node.Spec, inout JSONValue) -> Void) async throws {
         try await awaitNothingMissing(seconds: 30) {
-            for node in try await api.docker("GET", ["nodes"]).list {
-                var spec = node["Spec"] ?? [:]
-                change(&spec)
-                if spec != node["Spec"] { try await api.update("nodes", node, to: spec) }
+            for node in try await api.nodes() {
+                var spec = node.spec.json
+                change(node.spec, &spec)
+                if spec != node.spec.json { try await api.update("nodes", node.json, to: spec) }
             }
             return nil
         }
@@ -197,33 +185,28 @@ struct DockerFreeze {
 
 extension LocalAPI {
     /// Gives a listed node or service another spec.
-    func update(_ kind: String, _ object: JSONValue, to spec: JSONValue) async throws {
+    func update(_ kind: String, _ listed: JSONValue, to spec: JSONValue) async throws {
+        let object: Docker.Object = listed.fields()
         try await docker(
             "POST",
-            [kind, object["ID"]?.stringValue ?? "", "update"],
+            [kind, object.id, "update"],
             spec,
-            query: [.init("version", "\(object["Version"]?["Index"] ?? 0)")]
+            query: [.init("version", "\(object.version.index)")]
         )
     }
 
     /// Waits until each service that ran before the move has its tasks again.
     func awaitServices(_ facts: CutOverDriver.Facts, besides accepted: [String]) async throws {
         try await awaitNothingMissing(seconds: 180) {
-            let down = try await docker("GET", ["services"], query: [.init("status", "true")]).list
+            let down = try await docker("GET", ["services"], query: [.init("status", "true")])
+                .fields([Docker.Service].self)
                 .filter { service in
-                    let name = service["Spec"].flatMap(SwarmSpecs.name) ?? ""
-                    let (before, status) = (
-                        facts["runs \(name)"].flatMap { Int($0) } ?? 0, service["ServiceStatus"]
-                    )
-                    let wanted =
-                        service["Spec"]?["Mode"]?["Replicated"] == nil
-                        ? 1 : status?["DesiredTasks"]?.intValue ?? 0
-                    return !accepted.contains(name)
-                        && status?["RunningTasks"]?.intValue ?? 0 < min(before, wanted)
+                    let (name, status) = (service.spec.name, service.serviceStatus)
+                    let before = facts["runs \(name)"].flatMap { Int($0) } ?? 0
+                    let wanted = service.spec.mode.replicated == nil ? 1 : status.desiredTasks
+                    return !accepted.contains(name) && status.runningTasks < min(before, wanted)
                 }
-            let names = down.compactMap { $0["Spec"].flatMap(SwarmSpecs.name) }.joined(
-                separator: " "
-            )
+            let names = down.map(\.spec.name).joined(separator: " ")
             return down.isEmpty
                 ? nil
                 : "not all tasks run; see 'docker service ps --no-trunc \(names)', or go on with --accept"
@@ -238,16 +221,17 @@ extension JSONValue {
             allowed.count == 1
             ? ["node.hostname==\(allowed[0])"]
             : hostnames.filter { !allowed.contains($0) }.sorted().map { "node.hostname!=\($0)" }
-        var placement = self["TaskTemplate"]?["Placement"] ?? [:]
-        for constraint in wanted.map(JSONValue.string)
-        where !placement["Constraints"].list.contains(constraint) {
-            placement["Constraints"] = .array(placement["Constraints"].list + [constraint])
+        let old: Docker.ServiceSpec = fields()
+        var (placement, constraints) = (
+            old.taskTemplate.placement.json, old.taskTemplate.placement.constraints
+        )
+        for constraint in wanted where !constraints.contains(constraint) {
+            constraints.append(constraint)
+            placement["Constraints"] = .strings(constraints)
         }
-        if isForData, allowed.count > 1,
-            self["Mode"]?["Replicated"]?["Replicas"]?.intValue == allowed.count
-        {
+        if isForData, allowed.count > 1, old.mode.replicated?.replicas == allowed.count {
             placement["MaxReplicas"] = 1
         }
-        if placement != [:] { self["TaskTemplate"]?["Placement"] = placement }
+        if placement != .null { self["TaskTemplate"]?["Placement"] = placement }
     }
 }

@@ -16,7 +16,8 @@ struct LateDeploys {
     init(at api: LocalAPI) async throws {
         versions = Dictionary(
             try await api.docker("GET", ["services"]).list.map {
-                ($0["Spec"].flatMap(SwarmSpecs.name) ?? "", "\($0["Version"]?["Index"] ?? 0)")
+                let service: Docker.Object = $0.fields()
+                return (service.spec.name, "\(service.version.index)")
             }
         ) { $1 }
     }

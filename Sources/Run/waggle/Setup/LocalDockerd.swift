@@ -5,7 +5,7 @@ import JSONWire
 /// dockerd, at whichever of its sockets a setup has left it.
 struct LocalDockerd {
     let api: LocalAPI
-    let info: JSONValue
+    let info: Docker.Info
 
     /// Nil if it does not answer.
     static func find() async -> LocalDockerd? {
@@ -14,19 +14,18 @@ struct LocalDockerd {
             guard let info = await DockerSocket.get(["info"], at: path) else { continue }
             return LocalDockerd(
                 api: LocalAPI(client: APIClient(socketPath: path), words: ["setup"]),
-                info: info
+                info: info.fields()
             )
         }
         return nil
     }
 
-    var isInSwarm: Bool { !["", "inactive"].contains(info["Swarm"]?["LocalNodeState"] ?? "") }
-    var isManager: Bool { info["Swarm"]?["ControlAvailable"] == true }
+    var isInSwarm: Bool { !["", "inactive"].contains(info.swarm.localNodeState) }
+    var isManager: Bool { info.swarm.controlAvailable }
 
     /// The names of its networks outside the swarm; a manager without a leader answers late.
     func localNetworks() async throws -> [String] {
-        try await api.docker("GET", ["networks"]).list
-            .filter { $0["Scope"] != "swarm" }.compactMap { $0["Name"]?.stringValue }
+        try await api.networks().filter { $0.scope != "swarm" }.map(\.name)
     }
 
     /// Its directory `swarm`; also while it is stopped in the middle of a setup.
@@ -49,10 +48,9 @@ extension LocalDockerd {
     }
 
     /// The running containers of either swarm's tasks.
-    func runningTasks() async throws -> [JSONValue] {
-        try await api.docker("GET", ["containers", "json"]).list.filter {
-            $0["Labels"]?["com.docker.swarm.task.id"] != nil
-                && $0["Labels"]?[PauseContainer.label] == nil
+    func runningTasks() async throws -> [Docker.ListedContainer] {
+        try await api.containers(withStopped: false).filter {
+            $0.isTask && $0.labels[PauseContainer.label] == nil
         }
     }
 
@@ -67,12 +65,10 @@ extension LocalDockerd {
                 for task in tasks {
                     // A node that comes after the others has no manager to ask.
                     let grace =
-                        facts[
-                            "grace \(task["Labels"]?["com.docker.swarm.service.name"]?.stringValue ?? "")"
-                        ] ?? "120"
+                        facts["grace \(task.service ?? "")"] ?? "120"
                     let request = APIRequest(
                         method: "POST",
-                        path: ["containers", task["Id"]?.stringValue ?? "", "stop"],
+                        path: ["containers", task.id, "stop"],
                         query: [.init("t", grace)]
                     )
                     group.addTask { _ = try? await client.send(request) }
@@ -88,9 +84,9 @@ extension LocalDockerd {
     /// The settings of this dockerd that Waggle allows and Docker's swarm mode does not.
     var settingsAgainstSwarmMode: [String] {
         let file = SetupPlan.daemonSettings
-        let backend = info["FirewallBackend"]?["Driver"]?.stringValue ?? ""
+        let backend = info.firewallBackend.driver
         return [
-            ("live-restore", info["LiveRestoreEnabled"] == true || file["live-restore"] == true),
+            ("live-restore", info.liveRestoreEnabled || file["live-restore"] == true),
             (
                 "the firewall backend nftables",
                 backend.hasPrefix("nftables") || file["firewall-backend"] == "nftables"
@@ -110,7 +106,7 @@ extension LocalDockerd {
     /// What this machine loses when Waggle answers for the swarm.
     func lostGuards() throws -> [Consequence] {
         var all: [Consequence] = []
-        for plugin in (info["Plugins"]?["Authorization"]).list.compactMap(\.stringValue) {
+        for plugin in info.plugins.authorization {
             all.append(
                 .loss(
                     "authorization",

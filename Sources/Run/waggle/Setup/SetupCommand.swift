@@ -294,11 +294,11 @@ struct SetupCommand: AsyncParsableCommand {
     private func restartEffect() async -> String {
         // When undoing, a request to Docker's socket would start a stopped Waggle.
         let socket = SetupPlan.files.isEmpty ? DockerSocket.path : SetupPlan.engineSocket
-        let info = await DockerSocket.get(["info"], at: socket)
-        if info?["LiveRestoreEnabled"] == true {
+        let info = await DockerSocket.get(["info"], at: socket)?.fields(Docker.Info.self)
+        if info?.liveRestoreEnabled == true {
             return "dockerd restarts; containers keep running, because it has live-restore."
         }
-        if info?["ContainersRunning"] == 0 { return "dockerd restarts; no container is running." }
+        if info?.containersRunning == 0 { return "dockerd restarts; no container is running." }
         return
             "dockerd restarts and stops all containers. Tasks are replaced and containers with a "
             + "restart policy start again; the others stay stopped."

@@ -17,7 +17,7 @@ struct SwarmImport: Sendable {
 
     init(_ way: WayIn, from file: ImportFile) throws {
         (self.way, self.file, old) = (way, file, try file.read())
-        guard let root = old.credentials?["Root"] else {
+        guard let root = old.keys.root?.json else {
             throw SetupPlan.failure("\(file.path) has no secrets", "save the swarm with --key-file")
         }
         (self.root, saved) = (root, Watched(old))
@@ -25,7 +25,7 @@ struct SwarmImport: Sendable {
 
     func run() async throws {
         var own = way.machine
-        own.address = WayIn.host(of: old.swarm?["Addr"]?.stringValue ?? "")
+        own.address = WayIn.host(of: old.origin.addr ?? "")
         let secrets = ["WorkerToken", "ManagerToken"].compactMap { root[$0]?.stringValue }
         var record = try await way.record(
             MoveRecord(isBack: false, own: own, coordinator: own, secrets: secrets)
@@ -63,9 +63,9 @@ struct SwarmImport: Sendable {
     private func manager() async throws -> LocalAPI? {
         guard way.directory?.isInUse == true, case let engine = try await LocalDockerd.required()
         else { return nil }
-        guard engine.info["Swarm"]?["NodeID"] == old.swarm?["NodeID"] else {
+        guard engine.info.swarm.nodeID == old.origin.nodeID else {
             throw SetupPlan.failure(
-                "the swarm was saved on \(old.manager?["Hostname"]?.stringValue ?? "another node")",
+                "the swarm was saved on \(old.manager?.hostname ?? "another node")",
                 "run the command there, and unlock that node if it is locked"
             )
         }
@@ -74,8 +74,8 @@ struct SwarmImport: Sendable {
 
     private func others() throws -> [MoveRecord.Machine] {
         guard way.directory?.isInUse == true else { return [] }
-        return try saved.value.nodes.filter { $0 != saved.value.manager }
-            .map { .init(id: $0["ID"]?.stringValue ?? "", name: $0["Hostname"]?.stringValue ?? "") }
+        return try saved.value.members.filter { $0.id != saved.value.origin.nodeID }
+            .map { .init(id: $0.id, name: $0.hostname ?? "") }
             .removing(command.gone)
     }
 
@@ -101,7 +101,7 @@ struct SwarmImport: Sendable {
     }
 
     private func checkSecrets(of saved: SavedSwarm) throws {
-        for spec in saved.specs[.secrets] where spec["Driver"] == nil {
+        for spec in saved.specs[.secrets] where spec.fields(Docker.SecretSpec.self).driver == nil {
             let name = SwarmSpecs.name(of: spec) ?? ""
             if let path = command.options.secrets {
                 _ = try SecretSource.directory(path).value(of: name, in: saved)
@@ -171,7 +171,7 @@ struct SwarmImport: Sendable {
     private func takeLateDeploys(_ driver: CutOverDriver) async throws {
         guard let directory = way.directory else { return }
         let (facts, key) = (
-            driver.record.value.progress.facts, old.credentials?["UnlockKey"]?.stringValue ?? ""
+            driver.record.value.progress.facts, old.keys.unlockKey
         )
         let logged = (try? LateDeploys(in: directory, unlockKey: key))?.names(since: facts)
         guard directory.isInUse else { return LateDeploys.report(logged ?? []) }
@@ -183,7 +183,7 @@ struct SwarmImport: Sendable {
         // Each second counts, since no task runs.
         try? await awaitNothingMissing(seconds: logged == [] ? 0 : 20) {
             let engine = try await LocalDockerd.required()
-            if logged != [], engine.info["Swarm"]?["LocalNodeState"] == "locked" {
+            if logged != [], engine.info.swarm.localNodeState == "locked" {
                 try await engine.api.docker(
                     "POST",
                     ["swarm", "unlock"],
@@ -206,8 +206,8 @@ struct SwarmImport: Sendable {
     }
 
     private func checkRoot() async throws {
-        if try await way.waggle.docker("GET", ["swarm"])["TLSInfo"]?["TrustRoot"]
-            == root["Certificate"]
+        if try await way.waggle.docker("GET", ["swarm"]).fields(Docker.Swarm.self).tlsInfo.trustRoot
+            == root.fields(SavedSwarm.Credentials.Root.self).certificate
         {
             return
         }

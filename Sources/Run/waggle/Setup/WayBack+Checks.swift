@@ -30,7 +30,7 @@ extension WayBack {
                 )
             )
         }
-        if known["nodes"] == [], old.map({ !$0.isCoordinator || !$0.others.isEmpty }) != false {
+        if known.nodes.isEmpty, old.map({ !$0.isCoordinator || !$0.others.isEmpty }) != false {
             all.append(
                 .loss(
                     "alone",
@@ -48,9 +48,9 @@ extension WayBack {
             all.append(isRunning ? .loss(name, text) : .note(text))
         }
         var facts = Dictionary(
-            (known["graceSeconds"]?.objectValue ?? []).map { ("grace \($0.key)", "\($0.value)") }
+            known.graceSeconds.map { ("grace \($0.key)", "\($0.value)") }
         ) { $1 }
-        guard known["isManager"] == true else { return (all, facts) }
+        guard known.isManager else { return (all, facts) }
         let now = try await DockerSwarmReader(api: waggle).read(withCredentials: false).saved
         facts.merge(now.facts) { own, _ in own }
         all.append(
@@ -59,7 +59,7 @@ extension WayBack {
             )
         )
         return (
-            all + now.specs[.services].compactMap { loss(of: $0, in: now) }
+            all + now.services.compactMap { loss(of: $0, in: now) }
                 + now.dataLeft(on: command.gone), facts
         )
     }
@@ -81,16 +81,14 @@ extension WayBack {
         }
     }
 
-    private func loss(of service: JSONValue, in now: SavedSwarm) -> Consequence? {
-        let name = SwarmSpecs.name(of: service) ?? ""
+    private func loss(of service: Docker.ServiceSpec, in now: SavedSwarm) -> Consequence? {
+        let name = service.name
         let (nodes, created) = (now.dataNodes(of: service), old?.created ?? [])
-        guard now.history?[name]?["Running"] ?? 0 != 0 else { return nil }
+        guard now.past(of: name).running ?? 0 != 0 else { return nil }
         if !created.isEmpty, !created.contains("service \(name)") {
             return .loss(name, "service \(name) is not in the parked swarm, and stays down")
         }
-        if service["Labels"]?.objectValue?.contains(where: { $0.key.hasPrefix("waggle.publish.") })
-            == true
-        {
+        if service.labels.contains(where: { $0.key.hasPrefix("waggle.publish.") }) {
             return .loss(name, "Docker opens the limited port of \(name) on all addresses")
         }
         // A swarm that an earlier version has parked starts its tasks before they can get a constraint.

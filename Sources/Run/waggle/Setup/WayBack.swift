@@ -79,9 +79,10 @@ struct WayBack: Sendable {
     }
 
     /// What the daemon knows of its swarm without a leader.
-    func departure() async throws -> JSONValue {
+    func departure() async throws -> Departure {
         do {
             return try await waggle().docker("GET", WaggleRoute.prefix + ["swarm", "departure"])
+                .fields()
         } catch let error as APIClientError {
             throw SetupPlan.failure(
                 "\(error)",
@@ -93,11 +94,11 @@ struct WayBack: Sendable {
     /// All nodes choose the same coordinator: the first by name.
     private func newRecord() async throws -> MoveRecord {
         let known = try await departure()
-        let all = known["nodes"].list.map { node in
-            let address = node["address"]?.stringValue ?? ""
+        let all = known.nodes.map { node in
+            let address = node.address
             return MoveRecord.Machine(
                 id: address,
-                name: node["name"]?.stringValue ?? "",
+                name: node.name,
                 address: address
             )
         }
@@ -108,14 +109,14 @@ struct WayBack: Sendable {
             )
         }
         let own =
-            all.first { $0.id == known["address"]?.stringValue } ?? .init(id: "", name: "this node")
+            all.first { $0.id == known.address } ?? .init(id: "", name: "this node")
         let others = try all.filter { $0 != own }.removing(command.gone)
         let first = ([own] + others).min { ($0.name, $0.id) < ($1.name, $1.id) } ?? own
         var record = MoveRecord(
             isBack: true,
             own: own,
             coordinator: first,
-            secrets: known["keys"].list.compactMap(\.stringValue)
+            secrets: known.keys
         )
         (record.others, record.created) = (others, old?.created ?? [])
         return record
@@ -131,9 +132,9 @@ struct WayBack: Sendable {
         case .check:
             var (all, own) = try await consequences()
             try all.refuse(besides: command.accept)
-            own["state \(record.own.id)"] = try await departure()["stateDirectory"]?.stringValue
+            own["state \(record.own.id)"] = try await departure().stateDirectory
             own["manager \(record.own.id)"] = directory.managerCount.map { "\($0)" }
-            unlockKey.publish(try await departure()["unlockKey"]?.stringValue ?? "")
+            unlockKey.publish(try await departure().unlockKey)
             if record.isCoordinator, !record.others.isEmpty {
                 try Self.checkQuorum(facts.merging(own) { $1 })
             }
@@ -203,12 +204,14 @@ struct WayBack: Sendable {
     private func finish(_ facts: CutOverDriver.Facts, _ record: MoveRecord) async throws {
         let api = try await LocalDockerd.required().api
         try await awaitNothingMissing(seconds: 600) {
-            guard directory.isInUse, let swarm = try await api.docker("GET", ["info"])["Swarm"]
+            guard directory.isInUse,
+                case let swarm = try await api.docker("GET", ["info"]).fields(Docker.Info.self)
+                    .swarm
             else { return nil }
-            if swarm["LocalNodeState"] == "active", swarm["Error"] ?? "" == "" { return nil }
-            guard swarm["LocalNodeState"] == "locked" else {
+            if swarm.localNodeState == "active", swarm.error == "" { return nil }
+            guard swarm.localNodeState == "locked" else {
                 return
-                    "Docker's swarm is not up: \(Table.cell(swarm["Error"] ?? "" == "" ? swarm["LocalNodeState"] : swarm["Error"]))"
+                    "Docker's swarm is not up: \(Table.cell(.string(swarm.error == "" ? swarm.localNodeState : swarm.error)))"
             }
             if unlockKey.value != "" {
                 _ = try? await api.docker(
@@ -232,4 +235,16 @@ struct WayBack: Sendable {
         }
         if isManager { try await api.awaitServices(facts, besides: command.accept) }
     }
+}
+
+/// The answer to `GET swarm/departure`.
+struct Departure: JSONFields {
+    struct Node: JSONFields { let address, name: String }
+
+    let nodes: [Node]
+    let address, stateDirectory: String?
+    let keys: [String]
+    let graceSeconds: [String: Int]
+    let isManager: Bool
+    let unlockKey: String
 }

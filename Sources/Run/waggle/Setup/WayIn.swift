@@ -27,8 +27,8 @@ struct WayIn: Sendable {
 
     var machine: MoveRecord.Machine {
         .init(
-            id: engine?.info["Swarm"]?["NodeID"]?.stringValue ?? "",
-            name: engine?.info["Name"]?.stringValue ?? ""
+            id: engine?.info.swarm.nodeID ?? "",
+            name: engine?.info.name ?? ""
         )
     }
 
@@ -63,21 +63,23 @@ struct WayIn: Sendable {
     var isInSwarm: Bool {
         get async {
             guard await DockerSocket.isWaggle else { return false }
-            return await DockerSocket.get(["info"])?["Swarm"]?["LocalNodeState"] != "inactive"
+            return await DockerSocket.get(["info"])?.fields(Docker.Info.self).swarm.localNodeState
+                != "inactive"
         }
     }
 
     /// What the move does to this machine; it throws for one that cannot move.
     func consequences() async throws -> (all: [Consequence], facts: CutOverDriver.Facts) {
         if try await plan().steps.isEmpty { return ([], [:]) }
-        var all = MachineFeatures.missing().map { [Consequence.loss("kernel", $0.text)] } ?? []
+        var all =
+            MachineFeatures.missing().map { [Consequence.loss("kernel", "\($0.complaint)")] } ?? []
         guard directory != nil else { return (all, [:]) }
         let engine = try await LocalDockerd.required()
-        if engine.info["Swarm"]?["LocalNodeState"] == "locked" {
+        if engine.info.swarm.localNodeState == "locked" {
             throw SetupPlan.failure("this manager is locked", "run 'docker swarm unlock'")
         }
         let tasks = try await engine.runningTasks().compactMap {
-            $0["Labels"]?["com.docker.swarm.service.name"]?.stringValue
+            $0.service
         }
         if !tasks.isEmpty {
             all.append(
