@@ -7,7 +7,8 @@ In each round 5 to 7 faults begin within 35 s. A fault that lasts has to be on i
 after the last one, everything in checks.py has to hold. At the end all machines leave, and nothing may be left.
 Long TCP connections on 80 networks and UDP senders go on all the time, and a pinned volume is written and moved.
 Local builds are deployed and pruned, a job runs each minute, and the managers serve a zone.
-Meanwhile the doctor runs again and again, and may name no cause that was not planted.
+Meanwhile the doctor runs again and again, and may name no cause that was not planted. After the last round it
+has to name services that were broken on purpose, until they are repaired.
 The seed chooses the faults and the commands; their timing is the machine's. Root only.
 With HOLD=1 the machines stay after a failure.
 """
@@ -23,6 +24,7 @@ sys.dont_write_bytecode = True
 
 import checks
 import diagnoses
+import shortfalls
 import zone
 from faults import Fault
 from machines import TASK, Failure, Lab, laboratory, until
@@ -126,6 +128,8 @@ def main(waggle: str, minutes: float, seed: int) -> None:
             faults += one_round(lab, user, dice)
             times.append(heal(lab, user))
             print(f"round {len(times)} is right after {times[-1]:.0f} s", flush=True)
+        shortfalls.check(user.managers)
+        heal(lab, user)
         change_roles(lab, user)
         user.ledger.finish(lab.machines[0], dice)
         for _, stream in user.streams:
