@@ -30,7 +30,7 @@ package struct HostSettings: Hashable, Sendable {
 
     /// What dockerd's overlay driver raises them to; all containers share one neighbour table.
     package static let neighbourLimits = [8192, 49152, 65536].enumerated().map {
-        KernelSetting("ipv4/neigh/default/gc_thresh\($0 + 1)", "\($1)")
+        KernelSetting.tuning("ipv4/neigh/default/gc_thresh\($0 + 1)", "\($1)")
     }
 
     /// Whether `net.ipv4.ip_forward` is on.

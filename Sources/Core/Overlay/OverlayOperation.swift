@@ -91,11 +91,20 @@ package struct KernelSetting: Hashable, Sendable {
     package let value: String
     /// Whether a kernel without the setting needs none.
     package let isOptional: Bool
+    /// Whether any refusal is passed over; never for one that closes or isolates, or that a user has asked for.
+    package private(set) var isTuning = false
 
     package init(_ name: String, _ value: String, isOptional: Bool = false) {
         self.name = name
         self.value = value
         self.isOptional = isOptional
+    }
+
+    /// A default without which containers still work.
+    static func tuning(_ name: String, _ value: String) -> KernelSetting {
+        var setting = KernelSetting(name, value)
+        setting.isTuning = true
+        return setting
     }
 
     /// Reads a sysctl such as `net.ipv4.conf.eth0.rp_filter`; nil for one of the whole namespace.
@@ -115,9 +124,10 @@ package struct KernelSetting: Hashable, Sendable {
     /// As in Docker, ports below 1024 and `ping` need no privileges, and the kernel adds no IPv6
     /// addresses by itself. TCP finds a smaller MTU on the path after some seconds (RFC 4821).
     package static let container = [
-        KernelSetting("ipv4/ip_unprivileged_port_start", "0"),
-        KernelSetting("ipv4/ping_group_range", "0 2147483647"),
-        KernelSetting("ipv4/tcp_mtu_probing", "1"),
+        tuning("ipv4/ip_unprivileged_port_start", "0"),
+        // A user namespace lacks the last group, so dockerd skips it there too.
+        tuning("ipv4/ping_group_range", "0 2147483647"),
+        tuning("ipv4/tcp_mtu_probing", "1"),
         KernelSetting("ipv6/conf/default/disable_ipv6", "1", isOptional: true),
     ]
 

@@ -167,7 +167,8 @@ package struct OperationRunner: Sendable {
                 try TextFile.overwrite(path: "/proc/sys/net/\(setting.name)", with: setting.value)
                 return nil
             } catch {
-                return setting.isOptional && error.isNoSuchFile ? nil : "\(error)"
+                return setting.isTuning || setting.isOptional && error.isNoSuchFile
+                    ? nil : "\(error)"
             }
         }
     }

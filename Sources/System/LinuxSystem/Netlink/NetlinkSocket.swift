@@ -55,8 +55,10 @@ package final class NetlinkSocket: Sendable {
         }
         // Thousands of messages are sent at once, and each of them may be refused.
         var size: Int32 = 1 << 26
-        for buffer in [SO_SNDBUFFORCE, SO_RCVBUFFORCE] {
-            _ = unsafe setsockopt(raw, SOL_SOCKET, buffer, &size, socklen_t(4))
+        for (forced, limited) in [(SO_SNDBUFFORCE, SO_SNDBUF), (SO_RCVBUFFORCE, SO_RCVBUF)]
+        where unsafe setsockopt(raw, SOL_SOCKET, forced, &size, socklen_t(4)) != 0 {
+            // A user namespace gets no more than the host's limits.
+            _ = unsafe setsockopt(raw, SOL_SOCKET, limited, &size, socklen_t(4))
         }
     }
 
@@ -95,7 +97,12 @@ package final class NetlinkSocket: Sendable {
             next = messages.sequence
             let bytes = messages.bytes
             if unsafe Glibc.send(descriptor.raw, bytes, bytes.count, 0) < 0 {
-                throw NetlinkRefusal(error: .last("send AF_NETLINK"), reason: nil)
+                let error = SystemError.last("send AF_NETLINK")
+                throw NetlinkRefusal(
+                    error: error,
+                    reason: error.code == EMSGSIZE
+                        ? "the host's net.core.wmem_max is too small" : nil
+                )
             }
             var answers = Answers()
             var size = 0

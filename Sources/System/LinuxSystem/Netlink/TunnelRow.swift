@@ -82,12 +82,20 @@ extension NetlinkSocket {
     package func set(_ rows: [TunnelRow], of tunnel: String) throws(NetlinkRefusal) {
         let number = try number(of: tunnel)
         let messages = rows.flatMap { row in row.tables.map { (row: row, tables: $0) } }
-        let answers = try exchange { batch in
-            for message in messages { message.row.put(message.tables, device: number, &batch) }
+        var first: NetlinkRefusal?
+        // In a user namespace, the socket's buffers hold only some hundred refusals.
+        for start in stride(from: 0, to: messages.count, by: 256) {
+            let answers = try exchange { batch in
+                for message in messages[start...].prefix(256) {
+                    message.row.put(message.tables, device: number, &batch)
+                }
+            }
+            for (place, refusal) in answers.refusals
+            where !messages[start + place].row.isDone(refusal) {
+                first = first ?? refusal.about("\(tunnel): \(messages[start + place].row)")
+            }
         }
-        for (place, refusal) in answers.refusals where !messages[place].row.isDone(refusal) {
-            throw refusal.about("\(tunnel): \(messages[place].row)")
-        }
+        if let first { throw first }
     }
 
     /// The rows of a tunnel that never expire.
