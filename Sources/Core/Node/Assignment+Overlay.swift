@@ -13,7 +13,9 @@ extension Assignment {
         guard let mesh, let network = networks[mesh.network].flatMap({ OverlayNetwork($0) }),
             let address = mesh.addresses.compactMap({ InterfaceIP($0) }).first
         else { return nil }
-        return RoutingMesh(network: network, address: address)
+        var own = RoutingMesh(network: network, address: address)
+        own.peers = Set(meshAddresses.values)
+        return own
     }
 
     /// The problem with its network's name in place of the id.

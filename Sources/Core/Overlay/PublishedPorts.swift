@@ -63,6 +63,8 @@ package struct RoutingMesh: Hashable, Sendable {
     package let network: OverlayNetwork
     /// This node's own address on it, which containers answer to.
     package let address: InterfaceIP
+    /// The addresses of the other nodes on it.
+    package var peers: Set<IPv4Address> = []
 
     package init(network: OverlayNetwork, address: InterfaceIP) {
         self.network = network

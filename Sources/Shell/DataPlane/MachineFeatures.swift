@@ -48,21 +48,6 @@ package enum MachineFeatures {
                     )
             )
         }
-        do {
-            try NetlinkSocket().changeFilter { $0.keepReplyPath(device: "lo", table: "probe") }
-        } catch let refusal as NetlinkRefusal where refusal.isUnsupported || refusal.isMissing {
-            return Missing(
-                isOnlyMesh: true,
-                reason:
-                    Complaint(
-                        "the kernel's nftables has no egress hook",
-                        fix:
-                            "publish the ports with mode=host, or install a kernel with CONFIG_NETFILTER_EGRESS, such as Ubuntu 22.04's HWE kernel"
-                    )
-            )
-        } catch {
-            // Any other failure says nothing about the feature.
-        }
         return nil
     }
 

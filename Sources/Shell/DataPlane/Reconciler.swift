@@ -51,6 +51,9 @@ struct Reconciler: Sendable {
             refused.append(error)
         }
         filters.keep(tables.containers)
+        if let mesh = tables.mesh {
+            filters.follow(meshes: mesh.peers.union([mesh.address.address]))
+        }
         var runner = OperationRunner(settings: settings, filters: filters)
         runner.nodes = Set(tables.peers.values.joined().map(\.node)).sorted()
         var problems: [OverlayProblem] = []

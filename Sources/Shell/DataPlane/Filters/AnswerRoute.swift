@@ -6,6 +6,9 @@ import Overlay
 ///
 /// Its rule has to come before the task's. It cannot simply have priority 0: the kernel would give
 /// that to all later rules without a number, and so reverse the order of those of wg-quick.
+///
+/// One route serves all nodes where the packet filter may rewrite hardware addresses. Elsewhere each
+/// node has a rule, and a table whose number is the address of its mesh.
 struct AnswerRoute: Sendable {
     /// A router that no network has: the packet filter replaces its hardware address.
     ///
@@ -27,6 +30,8 @@ struct AnswerRoute: Sendable {
     let events: NetlinkEvents
     private let socket: NetlinkSocket
     private let leg: MeshLeg
+    /// The addresses of all meshes; nil while the packet filter chooses among them.
+    var meshes: Set<IPv4Address>?
 
     /// For the calling thread's namespace.
     init(_ leg: MeshLeg) throws(SystemError) {
@@ -38,25 +43,46 @@ struct AnswerRoute: Sendable {
     /// Adds what is missing, and then removes what it replaces.
     func keep() throws(NetlinkRefusal) {
         _ = events.drain { _ in true }
-        let hardware = HardwareAddress(of: IPv4Address(0)).bytes
-        try socket.set([.neighbour(Self.anyMesh, hardware)], of: leg.interface)
+        let nodes = (meshes ?? []).filter { leg.subnet.contains(.v4($0)) }.sorted()
+        let any = TunnelRow.neighbour(Self.anyMesh, HardwareAddress(of: IPv4Address(0)).bytes)
+        try socket.set(
+            [any] + nodes.map { .neighbour($0, HardwareAddress(of: $0).bytes) },
+            of: leg.interface
+        )
         try socket.make(.addRoute(route(in: Self.table)))
+        for node in nodes { try socket.make(.addRoute(route(in: node.value, by: node))) }
         let shown = try socket.rules()
-        let first = shown.filter { $0.table != Self.table && $0.table != Self.localTable }
+        let own = shown.filter { $0.table == Self.table || Self.node(of: $0) != nil }
+        let first = Set(shown).subtracting(own).filter { $0.table != Self.localTable }
             .map { max(1, $0.priority) - 1 }.reduce(Self.priorityMax, min)
-        let wanted = rules(at: first, to: Self.table)
+        var wanted = rules(at: first, to: Self.table)
+        if meshes != nil { wanted[0..<1] = nodes.map { Self.rule(for: $0, at: first) }[...] }
         for rule in wanted where !shown.contains(rule) { try socket.make(.addRule(rule)) }
         var anyMark = DeviceChange.Rule(priority: Self.earlier, table: Self.earlier)
         (anyMark.mask, anyMark.isInverted) = (.max, true)
         let earlier = shown.filter((rules(at: Self.earlier, to: Self.earlier) + [anyMark]).contains)
         if !earlier.isEmpty { try socket.make(.removeRoute(route(in: Self.earlier))) }
-        for rule in earlier + shown.filter({ $0.table == Self.table && !wanted.contains($0) }) {
+        for rule in earlier + own.filter({ !wanted.contains($0) }) {
             try socket.make(.removeRule(rule))
+            guard let gone = Self.node(of: rule), !nodes.contains(gone) else { continue }
+            try socket.make(.removeRoute(route(in: gone.value, by: gone)))
+            try socket.set([.neighbour(gone, nil)], of: leg.interface)
         }
     }
 
-    private func route(in table: UInt32) -> DeviceChange.Route {
-        var route = DeviceChange.Route(by: Self.anyMesh)
+    private static func rule(for node: IPv4Address, at priority: UInt32) -> DeviceChange.Rule {
+        var rule = DeviceChange.Rule(priority: priority, table: node.value)
+        (rule.mark, rule.mask) = (node.value.bigEndian, .max)
+        return rule
+    }
+
+    private static func node(of shown: DeviceChange.Rule) -> IPv4Address? {
+        let node = IPv4Address(shown.mark.bigEndian)
+        return shown.mark != 0 && shown == rule(for: node, at: shown.priority) ? node : nil
+    }
+
+    private func route(in table: UInt32, by router: IPv4Address = anyMesh) -> DeviceChange.Route {
+        var route = DeviceChange.Route(by: router)
         (route.device, route.table) = (leg.interface, table)
         return route
     }

@@ -42,7 +42,35 @@ final class ContainerFilter: Sendable {
 
     // MARK: Rules
 
-    func load(_ role: FilterRole, _ template: FilterTemplate, _ route: AnswerRoute?) throws {
+    /// Routes answers to each of the `meshes` if the kernel does not let the filter choose.
+    func load(
+        _ role: FilterRole,
+        _ template: FilterTemplate,
+        _ route: AnswerRoute?,
+        meshes: Set<IPv4Address>
+    ) throws {
+        if state.withLock({ $0.route?.meshes == nil }) {
+            do { return try load(role, template, route) } catch let refusal as NetlinkRefusal
+                where route != nil
+                && (refusal.isUnsupported || refusal.isMissing || refusal.error.isNotPermitted)
+            {
+                // If the refusal has another cause, it comes again.
+            }
+        }
+        var routed = route
+        routed?.meshes = meshes
+        try load(role, template, routed)
+    }
+
+    /// Follows nodes that have joined or left, if answers are routed to each.
+    func follow(_ meshes: Set<IPv4Address>) {
+        guard state.withLock({ $0.route?.meshes != nil }) else { return }
+        state.withLock { $0.route?.meshes = meshes }
+        keepRoute()
+    }
+
+    private func load(_ role: FilterRole, _ template: FilterTemplate, _ route: AnswerRoute?) throws
+    {
         // First, so that no connection gets in without a way back.
         try route?.keep()
         try state.withLock { state in
@@ -82,13 +110,14 @@ final class ContainerFilter: Sendable {
         let size = max(Self.sizeMin, 2 * balance.count)
         var leg: MeshLeg?
         if case .container(let own) = role { leg = own }
-        var names = leg == nil ? [] : NetlinkMessages.replyTables(table)
+        let rewrites = state.route?.meshes == nil
+        var names = leg == nil ? [] : NetlinkMessages.replyTables(table, rewrites: rewrites)
         names.append((2, table))
         try state.tables.replace(names) { batch in
             template.put(sizes: ["choose": size], in: &batch)
             maps.put(all, draws: Set(all.counts), in: &batch)
             guard let leg else { return }
-            batch.keepReplyPath(device: leg.interface, table: table)
+            batch.keepReplyPath(device: leg.interface, table: table, rewrites: rewrites)
             FilterMap(table: table, name: "open").add(keys: leg.ports.keys.map(\.key), &batch)
             for (port, target) in leg.ports.sorted(by: { $0.key < $1.key }) {
                 let transport = port.transport.number

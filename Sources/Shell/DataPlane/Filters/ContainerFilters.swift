@@ -22,6 +22,7 @@ final class ContainerFilters: Sendable {
     private let table: String
     private let templates: FilterTemplates
     private let entries = Mutex<[NamespacePath: Entry]>([:])
+    private let meshes = Mutex<Set<IPv4Address>>([])
     private let sweeps = Mutex<[NamespacePath: Sweep]>([:])
     private let failures = Mutex<[OverlayProblem]>([])
     private let sweeper = Lane(name: "waggle-sweep")
@@ -64,6 +65,12 @@ final class ContainerFilters: Sendable {
         for filter in others.values { filter.remove() }
     }
 
+    /// Takes the addresses of all nodes' meshes.
+    func follow(meshes new: Set<IPv4Address>) {
+        if meshes.withLock({ exchange(&$0, with: new) }) == new { return }
+        for entry in entries.withLock({ $0 }).values { entry.filter.follow(new) }
+    }
+
     /// Replaces the rules; runs in the container's namespace, and returns why it failed.
     func load(_ role: FilterRole, in path: NamespacePath) -> Complaint? {
         var filter = entries.withLock { $0[path]?.filter }
@@ -72,17 +79,17 @@ final class ContainerFilters: Sendable {
             filter = try filter ?? ContainerFilter(table: table)
             var route: AnswerRoute?
             if case .container(let leg?) = role { route = try AnswerRoute(leg) }
-            try filter?.load(role, try templates.template(of: role.text), route)
+            try filter?.load(
+                role,
+                try templates.template(of: role.text),
+                route,
+                meshes: meshes.withLock { $0 }
+            )
             if let route, let filter {
                 try routes?.poller.add(route.events.raw, token: filter.namespace, for: .read)
             }
         } catch let failure as Program.Failure {
             reason = HelperProgram.nft("").complaint(failure)
-        } catch let refusal as NetlinkRefusal where refusal.isUnsupported {
-            reason = Complaint(
-                "\(refusal)",
-                fix: "publish the ports with mode=host, or see 'waggle doctor'"
-            )
         } catch {
             reason = "\(error)"
         }

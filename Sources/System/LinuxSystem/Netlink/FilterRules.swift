@@ -39,22 +39,24 @@ private struct Hook {
 /// Rules of nftables that are written without `nft`.
 extension NetlinkMessages {
     /// The tables of `keepReplyPath`.
-    package static func replyTables(_ table: String) -> [WatchedTables.Table] {
-        [(Hook.prerouting.family, "\(table)_replies"), (Hook.egress(of: "").family, table)]
+    package static func replyTables(_ table: String, rewrites: Bool) -> [WatchedTables.Table] {
+        [(Hook.prerouting.family, "\(table)_replies")]
+            + (rewrites ? [(Hook.egress(of: "").family, table)] : [])
     }
 
     /// Sends replies to the hardware address from which their connection came in by the device.
     ///
-    /// One rule copies the last four bytes of that address to the connection's mark, another one
-    /// copies a packet's mark to its destination. They must agree on the order of the bytes, on
-    /// which versions of `nft` do not, and `nft` 1.0.6 cannot write the second one.
+    /// One rule copies the last four bytes of that address to the connection's mark. With `rewrites`,
+    /// another one copies a packet's mark to its destination. They must agree on the order of the
+    /// bytes, on which versions of `nft` do not, and `nft` 1.0.6 cannot write the second one.
     ///
-    /// Replaces the tables `ip TABLE_replies` and `netdev TABLE`. Linux before 5.16 refuses it with
-    /// `isUnsupported`.
-    package mutating func keepReplyPath(device: String, table: String) {
+    /// Replaces the tables `ip TABLE_replies` and `netdev TABLE`. Linux before 5.16 lacks the hook for
+    /// the second rule, and newer versions forbid it in user namespaces.
+    package mutating func keepReplyPath(device: String, table: String, rewrites: Bool = true) {
         replace("\(table)_replies", chain: "from_mesh", at: .prerouting) {
             $0.putSourceToMark(device: device)
         }
+        guard rewrites else { return }
         replace(table, chain: "to_mesh", at: .egress(of: device)) { $0.putMarkToDestination() }
     }
 
