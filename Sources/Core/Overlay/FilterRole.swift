@@ -10,7 +10,7 @@ package enum FilterRole: Hashable, Sendable {
     /// Leads answers back by the interface through which the connection came.
     ///
     /// Clients may have any address, also one of a network that the container is on.
-    fileprivate var ways: [OverlayAction] {
+    var ways: [OverlayAction] {
         switch self {
         case .container(nil): []
         case .container(let leg?):

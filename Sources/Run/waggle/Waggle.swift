@@ -17,7 +17,7 @@ package struct Waggle: AsyncParsableCommand {
             The commands below cover what the docker command does not.
             """,
         version: "\(WaggleVersion.text) (commit \(buildCommit))",
-        subcommands: [DaemonCommand.self, SetupCommand.self],
+        subcommands: [DaemonCommand.self, SetupCommand.self, MachineTrial.self],
         groupedSubcommands: [
             CommandGroup(
                 name: "Swarm",

@@ -9,6 +9,8 @@ package struct EngineSettings: Hashable, Sendable {
     package private(set) var hasSELinux = false
     /// Whether containerd keeps dockerd's images, whose ids are then not their configurations'.
     package private(set) var hasContainerdStore = false
+    /// Whether it runs with `userns-remap`.
+    package private(set) var isRemapped = false
     package private(set) var forbidsNewPrivileges = false
     /// Whether it has the program `docker-init`.
     package private(set) var hasInitProgram = false
@@ -45,6 +47,7 @@ package struct EngineSettings: Hashable, Sendable {
                 "driver-type", "io.containerd.snapshotter.v1",
             ])
             == true
+        isRemapped = options.contains("name=userns")
         hasSELinux = options.contains("name=selinux")
         forbidsNewPrivileges = options.contains("name=no-new-privileges")
         let components = version["Components"]?.arrayValue ?? []

@@ -250,6 +250,12 @@ package final class NameServer: Sendable {
         gate.wait()
     }
 
+    /// Why a sandbox would get no redirect rules; for a scratch namespace that the calling thread is in.
+    package static func tryRedirect() -> Complaint? {
+        do { try Redirects().add(to: FilterTemplate.anyPort, slot: 0) } catch { return "\(error)" }
+        return nil
+    }
+
     /// Why the redirect rules of sandboxes cannot be restored, by slot.
     package var redirectFailures: [Int: String] { redirects.failures }
 

@@ -13,6 +13,7 @@
 #include <net/if.h>
 #include <netinet/in.h>
 #include <sched.h>
+#include <signal.h>
 #include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,6 +31,7 @@
 #include <sys/un.h>
 #include <sys/vfs.h>
 #include <sys/xattr.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 // Space for one IP_PKTINFO or IPV6_PKTINFO message.
@@ -396,6 +398,27 @@ int waggle_enter_network_namespace(int descriptor) {
 
 int waggle_enter_new_network_namespace(void) {
     return unshare(CLONE_NEWNET) == 0 ? 0 : -errno;
+}
+
+static int open_any_socket(void *result) {
+    int descriptor = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    *(int *)result = descriptor < 0 ? -errno : descriptor;
+    return 0;
+}
+
+int waggle_socket_in_new_namespace(int remapped) {
+    // A thread cannot create a user namespace, so a child does, while this thread waits for its end.
+    _Alignas(16) char stack[1 << 15];
+    int flags = CLONE_VM | CLONE_VFORK | CLONE_FILES | CLONE_NEWNET | (remapped ? CLONE_NEWUSER : 0);
+    int result = -ECHILD;
+    sigset_t all, before;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    pid_t child = clone(open_any_socket, stack + sizeof stack, flags, &result);
+    if (child < 0) result = -errno;
+    else waitpid(child, NULL, __WALL);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    return result;
 }
 
 // Unmounts `target` if it is a deleted socket; `descriptors` is this process's /proc/self/fd.

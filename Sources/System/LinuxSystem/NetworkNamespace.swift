@@ -55,6 +55,16 @@ package enum NetworkNamespace {
             .get()
     }
 
+    /// An empty namespace, which ends with the descriptor.
+    ///
+    /// `isRemapped`: whether it belongs to a user namespace of its own, as with `userns-remap`.
+    package static func scratch(isRemapped: Bool = false) throws(SystemError) -> Descriptor {
+        let raw = waggle_socket_in_new_namespace(isRemapped ? 1 : 0)
+        if raw < 0 { throw SystemError("clone", code: -raw) }
+        defer { close(raw) }
+        return try descriptor(of: raw)
+    }
+
     /// The namespace in which a socket was opened; the socket keeps it alive.
     ///
     /// Needs CAP_NET_ADMIN there.

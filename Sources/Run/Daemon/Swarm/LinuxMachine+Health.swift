@@ -24,7 +24,11 @@ extension LinuxMachine {
     var gatewaySubnet: CIDR? { environment.overlay.value.gatewaySubnet }
 
     func readState(directories: [String], address: IPAddress?) -> MachineState {
-        MachineReader.read(directories: directories, address: address)
+        MachineReader.read(
+            directories: directories,
+            address: address,
+            isRemapped: networks?.tasks.isRemapped.value ?? false
+        )
     }
 
     func gossipMembers() async -> [IPAddress: GossipNote]? {

@@ -28,7 +28,8 @@ final class MemberNetworks: Sendable {
     private let environment: LinuxMachine.Environment
     /// The data plane's restorations that were logged.
     private let restorations = Atomic(0)
-    private let missing = Mutex<MachineFeatures.Missing?>(nil)
+    /// The last trial that was possible.
+    private let trial = Mutex<(isRemapped: Bool, missing: MachineFeatures.Missing?)?>(nil)
     private let published = Mutex<[IPAddress]>([])
     private let knownClashes = Mutex<(all: [OverlayProblem], until: Moment)>(([], .zero))
 
@@ -43,7 +44,7 @@ final class MemberNetworks: Sendable {
 
     var plane: DataPlane { tasks.plane }
     var standalone: StandaloneContainers { tasks.standalone }
-    var missingFeature: MachineFeatures.Missing? { missing.withLock { $0 } }
+    var missingFeature: MachineFeatures.Missing? { trial.withLock { $0?.missing } }
     private var logger: Logger { environment.logger }
     /// It differs from those of other nodes, and stays when the node's address changes.
     private var meshKey: String { "mesh.\(node.id)" }
@@ -95,6 +96,11 @@ final class MemberNetworks: Sendable {
         await withDiscardingTaskGroup { [self] group in
             for await state in tasks.readiness.values() where state.isReady { break }
             group.addTask { await self.paths.run() }
+            group.addTask {
+                for await isRemapped in self.tasks.isRemapped.values() where isRemapped {
+                    await self.tryFeatures()
+                }
+            }
             group.addTask { [node, environment] in
                 await ManagerProbes.run(node.orders, node.calls) { closed in
                     environment.gossip.announce { $0.closedManagers = closed }
@@ -147,7 +153,7 @@ final class MemberNetworks: Sendable {
     private func lookAgain() async throws {
         try await followTunnel()
         await prepareEncryption()
-        if missingFeature != nil { await tryFeatures() }
+        await tryFeatures()
         storeGatewaySubnet()
         tasks.names.declareServices()
     }
@@ -161,9 +167,14 @@ final class MemberNetworks: Sendable {
         }
     }
 
+    /// Repeats the trial until it has passed for the engine's kind of containers.
     private func tryFeatures() async {
-        let found = await onThread { MachineFeatures.missing() }
-        missing.withLock { $0 = found }
+        let isRemapped = tasks.isRemapped.value
+        if trial.withLock({ $0?.isRemapped == isRemapped && $0?.missing == nil }) { return }
+        let result = await onThread {
+            Result { try MachineFeatures.missing(isRemapped: isRemapped) }
+        }
+        if case .success(let missing) = result { trial.withLock { $0 = (isRemapped, missing) } }
     }
 
     private func followTunnel() async throws {

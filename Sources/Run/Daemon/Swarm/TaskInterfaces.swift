@@ -32,6 +32,8 @@ final class TaskInterfaces: TaskNetworks {
     let relay = PortRelay()
     let names: TaskNames
     let readiness = Watched(Readiness())
+    /// Whether the engine has `userns-remap`.
+    let isRemapped = Watched(false)
     /// The containers that wait for the services of their networks.
     private let starting = Mutex<[TaskID: AsyncStream<Never>.Continuation]>([:])
     private let node: RunningNode
@@ -57,6 +59,7 @@ final class TaskInterfaces: TaskNetworks {
     private var assignment: Assignment { node.orders.value.assignment ?? Assignment() }
 
     func follow(_ settings: EngineSettings) async throws {
+        isRemapped.publish(settings.isRemapped)
         try await environment.loop.perform { $0.follow(engineServers: settings.dnsServers) }
     }
 

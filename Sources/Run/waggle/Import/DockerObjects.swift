@@ -169,6 +169,7 @@ enum Docker {
         struct Firewall: JSONFields { let driver: String }
 
         let name: String
+        let securityOptions: [String]
         let dockerRootDir: String?
         let containersRunning: Int
         let liveRestoreEnabled: Bool

@@ -148,6 +148,10 @@ struct SetupCommand: AsyncParsableCommand {
         }
         let engine = await LocalDockerd.find()
         if check, let engine, engine.isInSwarm { return try await checkMove(engine) }
+        if let found = await MachineTrial.consequence() {
+            Console.complain(found.text)
+            if check { try [found].refuse(besides: accept) }
+        }
         guard engine?.isInSwarm != true else {
             throw SetupPlan.failure(
                 "dockerd is in a swarm of its own",

@@ -1,4 +1,3 @@
-import DataPlane
 import HTTPAPI
 import JSONWire
 import Node
@@ -72,7 +71,7 @@ struct WayIn: Sendable {
     func consequences() async throws -> (all: [Consequence], facts: CutOverDriver.Facts) {
         if try await plan().steps.isEmpty { return ([], [:]) }
         var all =
-            MachineFeatures.missing().map { [Consequence.loss("kernel", "\($0.complaint)")] } ?? []
+            [await MachineTrial.consequence()].compactMap(\.self)
         guard directory != nil else { return (all, [:]) }
         let engine = try await LocalDockerd.required()
         if engine.info.swarm.localNodeState == "locked" {

@@ -107,6 +107,9 @@ int waggle_enter_network_namespace(int descriptor);
 
 /// Moves the calling thread into an empty network namespace; returns 0 or -errno.
 int waggle_enter_new_network_namespace(void);
+
+/// A socket in a new network namespace, which belongs to a new user namespace if `remapped`; or -errno.
+int waggle_socket_in_new_namespace(int remapped);
 // Mounts `source` at `target`, in place of a socket that was deleted. `target` is relative to `root`
 // in the mount namespace `namespace`, which the calling thread enters for good. Returns 0 or -errno.
 int waggle_replace_socket_mount(const char *source, int namespace, int root, const char *target,

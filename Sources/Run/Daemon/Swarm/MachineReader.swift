@@ -1,19 +1,21 @@
 import SwarmCore
-package import Base
+import Base
 import DataPlane
 import FoundationEssentials
 import LinuxSystem
-package import Node
+import Node
 
 /// Reads the parts of `MachineState` that come from the kernel and its tools; it blocks.
-package enum MachineReader {
-    package static func read(directories: [String], address: IPAddress?) -> MachineState {
+enum MachineReader {
+    static func read(directories: [String], address: IPAddress?, isRemapped: Bool) -> MachineState {
         var machine = MachineState()
         machine.kernel = text("/proc/sys/kernel/osrelease").filter { !$0.isNewline }
         machine.nftables = output("nft --version")
         machine.hasIPRoute = output("ip -Version") != nil
         machine.known =
-            MachineFeatures.missing().map { [Problem(.kernel, $0.complaint).finding] } ?? []
+            (try? MachineFeatures.missing(isRemapped: isRemapped)).map {
+                [Problem(.kernel, $0.complaint).finding]
+            } ?? []
         let own = (try? NetworkInterfaces.addresses())?.first { $0.address == address }
         if let name = own?.interface, FirewallChain.isPlain(name[...]) { machine.interface = name }
         let rules = output("nft --terse list ruleset") ?? ""
