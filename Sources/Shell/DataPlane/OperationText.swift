@@ -99,6 +99,8 @@ extension DataPlaneSettings {
     /// The input of `nft` that replaces the rules.
     ///
     /// Those for tunnels keep the nodes that they have, and get `nodes` in case they were lost.
+    ///
+    /// Sets have `typeof`: nft 1.1.3 stores a plain `type` in a way that crashes older ones on the same host.
     func text(of rules: NodeRules, nodes: [IPv4Address]) -> String {
         let chains =
             switch rules {
@@ -109,7 +111,7 @@ extension DataPlaneSettings {
             }
         let table = "table \(name(of: rules.table))"
         // nft 0.9.8 crashes unless the set comes before the flush.
-        let flush = "\(table) {\nset nodes { type ipv4_addr; }\n}\nflush \(table)\n"
+        let flush = "\(table) {\nset nodes { typeof ip saddr; }\n}\nflush \(table)\n"
         let start = rules.table == .tunnels ? flush : removal(of: rules.table)
         return "\(start)\(table) {\n\(chains)\n}\n"
     }
@@ -170,7 +172,7 @@ extension DataPlaneSettings {
         let nodes = nodes.map { "\($0)" }.joined(separator: ", ")
         return """
               set nodes {
-                type ipv4_addr
+                typeof ip saddr
                 \(nodes.isEmpty ? "" : "elements = { \(nodes) }")
               }
               chain strangers {
@@ -223,7 +225,7 @@ extension DataPlaneSettings {
         }
         return """
               set addresses {
-                type ipv4_addr; flags interval; auto-merge
+                typeof ip saddr; flags interval; auto-merge
                 \(addresses.isEmpty ? "" : "elements = { \(addresses.joined(separator: ", ")) }")
               }
               \(map("published", at: nil))
