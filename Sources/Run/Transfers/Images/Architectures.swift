@@ -2,7 +2,8 @@ import LinuxSystem
 
 /// Which programs this machine can run.
 enum Architectures {
-    private static let narrower = ["amd64": "386", "arm64": "arm"]
+    /// Many arm64 kernels and processors run no 32-bit programs.
+    private static let narrower = ["amd64": "386"]
     /// Docker's names and QEMU's.
     private static let emulators = [
         ("amd64", "x86_64"), ("arm64", "aarch64"), ("arm", "arm"), ("386", "i386"),
