@@ -4,6 +4,13 @@ import PackageDescription
 // The rooms of docs/internals/architecture.md. A target's folder says what it may touch; each room has one
 // helper below, so that a new target is one line and cannot forget a setting.
 
+// Swift 6.2 wants the marker `unsafe` in other places than 6.3.
+#if compiler(>=6.3)
+    let warnings = WarningLevel.error
+#else
+    let warnings = WarningLevel.warning
+#endif
+
 /// Settings every target has: Swift 6 mode, strict memory safety, warnings are errors.
 let house: [SwiftSetting] = [
     .strictMemorySafety(),
@@ -13,11 +20,11 @@ let house: [SwiftSetting] = [
     .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
     .enableUpcomingFeature("InferIsolatedConformances"),
     .enableUpcomingFeature("ImmutableWeakCaptures"),
-    .treatAllWarnings(as: .error),
+    .treatAllWarnings(as: warnings),
     .treatWarning("DeprecatedDeclaration", as: .warning),
 ]
 
-/// `Span`-returning views need `@_lifetime`, which is still behind a flag; Wire and System only.
+/// `Span`-returning views need `@_lifetime`, which is still behind a flag; Swift 6.2 also for `inout` spans.
 let views: [SwiftSetting] = house + [.enableExperimentalFeature("Lifetimes")]
 
 /// When a suite runs; `.ci/tests` asks `swift package dump-package` for the suites of a level.
@@ -74,8 +81,8 @@ func system(_ name: String, _ uses: [Target.Dependency]) -> Target {
     .target(name: name, dependencies: uses, path: "Sources/System/\(name)", swiftSettings: views)
 }
 
-func shell(_ name: String, _ uses: [Target.Dependency]) -> Target {
-    .target(name: name, dependencies: uses, path: "Sources/Shell/\(name)", swiftSettings: house)
+func shell(_ name: String, _ uses: [Target.Dependency], _ settings: [SwiftSetting] = house) -> Target {
+    .target(name: name, dependencies: uses, path: "Sources/Shell/\(name)", swiftSettings: settings)
 }
 
 func run(_ name: String, _ uses: [Target.Dependency]) -> Target {
@@ -202,13 +209,13 @@ let package = Package(
             plugins: ["GateCompiler"]
         ),
         system("Waiting", ["Base", "LinuxSystem"]),
-        system("OpenSSL", ["COpenSSL", "LinuxSystem"]),
+        system("OpenSSL", ["Base", "COpenSSL", "LinuxSystem"]),
         system("HTTPClient", [nioCore, nioEmbedded, nioPosix, nioHTTP1]),
         system("Journal", ["LinuxSystem", "JournalWire", "OpenSSL", "Base"]),
         system("LDNS", ["CLDNS", "Base"]),
 
         // Shell: drives engines; no policy.
-        shell("NameServer", ["LinuxSystem", "DNSWire", "Names", "Base", logging]),
+        shell("NameServer", ["LinuxSystem", "DNSWire", "Names", "Base", logging], views),
         shell("GossipNode", ["LinuxSystem", "GossipWire", "Gossip", "OpenSSL", "Base"]),
         shell(
             "RaftNode",
@@ -347,6 +354,12 @@ let package = Package(
     ],
     swiftLanguageModes: [.v6]
 )
+
+#if compiler(<6.3)
+    // What the standard library of Swift 6.2 lacks.
+    package.targets.append(system("Backports", []))
+    package.targets.first { $0.name == "Base" }?.dependencies.append("Backports")
+#endif
 
 // Tests: one suite per target, plus the House checks.
 package.targets += [

@@ -26,7 +26,8 @@ struct ImportTests {
         ]
         for (target, uses) in Rooms.uses {
             if core.contains(target) {
-                #expect(uses.isSubset(of: core))
+                // Backports stands for a part of the standard library.
+                #expect(uses.isSubset(of: target == "Base" ? ["Backports"] : core))
             } else if wire.contains(target) {
                 #expect(uses.isSubset(of: core.union(["JSONWire"])))
             } else if system.contains(target) {

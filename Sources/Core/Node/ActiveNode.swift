@@ -58,9 +58,9 @@ package struct ActiveNode: ~Copyable {
 
     private static let lookMilliseconds: UInt64 = 1_000
 
-    private let layout = PassedByAddress()
+    private var layout = PassedByAddress()
     /// Nil for a node that only removes its containers.
-    private let member: Member?
+    private var member: Member?
     private var session: NodeSession
     /// Nil without a container engine.
     private var work: Work?
@@ -71,7 +71,7 @@ package struct ActiveNode: ~Copyable {
     /// Why the container engine cannot be used.
     private(set) var engineProblem: String?
     /// Whether managers do not know the node's description yet.
-    private let isNew: Bool
+    private var isNew: Bool
     private var nextLook: Moment
     private var outputs = Deque<Output>()
     /// Since when the leader does not list this node among the managers, in an open session.

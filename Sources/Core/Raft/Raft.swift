@@ -88,11 +88,11 @@ public struct Raft: ~Copyable, Engine, Sendable {
     }
 
     /// This node's number.
-    public let id: RaftID
+    public private(set) var id: RaftID
     /// Messages of other clusters are ignored.
-    public let cluster: ClusterIdentity
+    public private(set) var cluster: ClusterIdentity
     /// The rules that the engine was created with.
-    public let rules: RaftRules
+    public private(set) var rules: RaftRules
     package internal(set) var log: RaftLog
     /// The members, according to the entries applied here.
     public internal(set) var membership: RaftMembership
@@ -117,8 +117,8 @@ public struct Raft: ~Copyable, Engine, Sendable {
     /// Set after an impossible event; the engine has no outputs from then on.
     public internal(set) var fault: RaftFault?
 
-    let boot: UInt32
-    let start: UInt64
+    private(set) var boot: UInt32
+    private(set) var start: UInt64
     var generator: SeededGenerator
     var votes: [(id: RaftID, isGranted: Bool)] = []
     /// Ticks since a leader was heard, since the campaign began, or since the quorum was checked.

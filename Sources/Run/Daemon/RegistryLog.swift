@@ -59,6 +59,10 @@ struct RegistryLog: ~Copyable {
             }
         }
         saved = replayed
+        self.init(log, unreadCount: unreadCount)
+    }
+
+    private init(_ log: consuming LineLog, unreadCount: Int) {
         self.unreadCount = unreadCount
         tornBytes = log.tornBytes
         bytesAfterRewrite = log.size

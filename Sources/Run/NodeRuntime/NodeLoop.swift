@@ -23,7 +23,6 @@ struct NodeLoop: ~Copyable {
         /// Both are nil for a node that only removes its containers.
         var link: ManagerLink?
         var orders: StoredOrders?
-        var tls: NodeDescription.TLS?
     }
 
     private let steps: NodeSteps
@@ -31,6 +30,8 @@ struct NodeLoop: ~Copyable {
     private let published: Watched<NodeDriver.Status>
     private var engine: NodeLifecycle
     private var node: Running?
+    /// The root and the issuer of that node's certificate.
+    private var tls: NodeDescription.TLS?
     private var manager: SwarmManager?
     private var reports = ManagerReports()
     private var step: (id: NodeLifecycle.StepID, task: Task<Void, Never>)?
@@ -119,7 +120,7 @@ struct NodeLoop: ~Copyable {
         case .renewed(let new):
             guard let old = node?.parts.node.member?.identity else { return }
             let identity = NodeIdentity(cluster: old.cluster, node: old.node, new)
-            node?.tls = try? NodeDescription.TLS(identity)
+            tls = try? NodeDescription.TLS(identity)
             handle(.renewed(identity, identity.role))
         }
     }
@@ -181,7 +182,7 @@ struct NodeLoop: ~Copyable {
         case .network(let job): parts.begin(job)
         case .look:
             var facts = parts.facts
-            facts.tls = node?.tls
+            facts.tls = tls
             engine.handle(.node(.facts(facts)), at: Clock.now())
         case .log(let line): logger.log(line)
         }
@@ -281,9 +282,9 @@ struct NodeLoop: ~Copyable {
                 number: number,
                 parts: NodeParts(running, steps.settings, steps.machine),
                 link: link,
-                orders: stored,
-                tls: member.flatMap { try? NodeDescription.TLS($0.identity) }
+                orders: stored
             )
+            tls = member.flatMap { try? NodeDescription.TLS($0.identity) }
             result = .success(.orders(orders))
         } catch {
             result = .failure(NodeFault(error))

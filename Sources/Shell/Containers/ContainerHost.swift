@@ -14,7 +14,16 @@ package struct ContainerHost: ~Copyable {
         inherited: [InheritedSocket],
         logger: Logger
     ) throws(SystemError) {
-        watch = try ContainerWatch(logger: logger)
+        self.init(try ContainerWatch(logger: logger), files, inherited, logger)
+    }
+
+    private init(
+        _ watch: consuming ContainerWatch,
+        _ files: consuming RewrittenFiles,
+        _ inherited: [InheritedSocket],
+        _ logger: Logger
+    ) {
+        self.watch = watch
         self.files = SandboxFiles(files, logger: logger)
         store = SocketStore(inherited, logger: logger)
         upstreams = HostUpstreams(logger: logger)

@@ -30,7 +30,11 @@ package struct ContainerWatch: ~Copyable {
     }
 
     package init(logger: Logger) throws(SystemError) {
-        poller = try Poller()
+        self.init(try Poller(), logger)
+    }
+
+    private init(_ poller: consuming Poller, _ logger: Logger) {
+        self.poller = poller
         self.logger = logger
     }
 

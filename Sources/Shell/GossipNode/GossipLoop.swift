@@ -97,6 +97,17 @@ struct GossipLoop: ~Copyable {
             capacity: Self.batchMax,
             bytesMax: Self.batchedBytesMax
         )
+        self.init(settings, sockets, inbox, seed, batch, sender)
+    }
+
+    private init(
+        _ settings: GossipSettings,
+        _ sockets: NodeSockets,
+        _ inbox: NodeInbox,
+        _ seed: UInt64,
+        _ batch: consuming DatagramBatch,
+        _ sender: consuming DatagramSender
+    ) {
         self.inbox = inbox
         self.sockets = sockets
         self.settings = settings

@@ -26,6 +26,15 @@ struct LeaderLoop: ~Copyable {
     ) throws(SystemError) {
         let poller = try Poller()
         try poller.add(inbox.signal.raw, token: 0, for: .read)
+        self.init(inbox, clock, propose, poller)
+    }
+
+    private init(
+        _ inbox: LeaderInbox,
+        _ clock: LeaderClock,
+        _ propose: @escaping ProposeEntry,
+        _ poller: consuming Poller
+    ) {
         self.inbox = inbox
         self.clock = clock
         self.propose = propose

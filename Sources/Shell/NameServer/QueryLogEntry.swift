@@ -116,6 +116,7 @@ extension QueryLogEntry {
 }
 
 extension OutputSpan where Element == UInt8 {
+    @_lifetime(self: copy self)
     fileprivate mutating func append(uint64 value: UInt64) {
         append(uint32: UInt32(truncatingIfNeeded: value >> 32))
         append(uint32: UInt32(truncatingIfNeeded: value))

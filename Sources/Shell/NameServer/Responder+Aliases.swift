@@ -13,6 +13,7 @@ extension Responder {
 
     /// Writes the alias and the records of its target; returns the query to forward if the target
     /// is an outside name.
+    @_lifetime(out: copy out)
     mutating func follow(
         _ handle: SetHandle,
         _ target: DomainName,
@@ -128,6 +129,7 @@ extension Responder {
         chain.deny(soa.bytes, owner: name.name(labels: soa.labels..<name.labelCount))
     }
 
+    @_lifetime(out: copy out)
     private func write(
         _ chain: UpstreamReply,
         _ code: ResponseCode,
@@ -150,6 +152,7 @@ extension Responder {
         end(reply, code, &out)
     }
 
+    @_lifetime(out: copy out)
     private func fail(
         _ query: borrowing QueryView,
         _ reply: inout Reply,

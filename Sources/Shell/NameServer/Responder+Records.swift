@@ -5,6 +5,7 @@ import Names
 /// Writes the records of a reply from the tables' bytes.
 extension Responder {
     /// Answers from one record set in uniformly random order, truncated to the client's limit.
+    @_lifetime(out: copy out)
     mutating func answer(
         _ handle: SetHandle,
         _ query: borrowing QueryView,
@@ -17,6 +18,7 @@ extension Responder {
         answer(RecordImage(handle.set, bytes), bytes, query, published, &reply, &out)
     }
 
+    @_lifetime(out: copy out)
     private mutating func answer(
         _ set: RecordImage,
         _ bytes: [UInt8],
@@ -95,6 +97,7 @@ extension Responder {
         set.count == 1 || place >= Self.shuffledMax ? place : Int(order[place])
     }
 
+    @_lifetime(out: copy out)
     private mutating func writeDocker(
         _ set: RecordImage,
         _ bytes: [UInt8],
@@ -115,6 +118,7 @@ extension Responder {
     }
 
     /// NODATA or NXDOMAIN with the SOA record that limits its lifetime (RFC 2308 §2).
+    @_lifetime(out: copy out)
     func deny(
         _ code: ResponseCode,
         _ authority: Authority,
@@ -139,6 +143,7 @@ extension Responder {
         end(reply, code, &out)
     }
 
+    @_lifetime(out: copy out)
     func synthesise(
         _ synthetic: Synthetic,
         _ query: borrowing QueryView,
@@ -237,6 +242,7 @@ extension Responder {
     }
 
     @inline(__always)
+    @_lifetime(out: copy out)
     func begin(
         _ query: borrowing QueryView,
         _ reply: Reply,

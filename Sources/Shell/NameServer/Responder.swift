@@ -76,6 +76,7 @@ package struct Responder: ~Copyable {
     }
 
     /// Answers a query from `client` in the sandbox of `published` with the names in `tables`.
+    @_lifetime(out: copy out)
     package mutating func respond(
         to query: Span<UInt8>,
         from client: SocketEndpoint,
@@ -171,6 +172,7 @@ package struct Responder: ~Copyable {
         return echoed(query) | (isRecursive ? HeaderFlags.recursionAvailable.rawValue : 0)
     }
 
+    @_lifetime(out: copy out)
     private mutating func decide(
         _ query: borrowing QueryView,
         _ client: SocketEndpoint,
@@ -231,6 +233,7 @@ package struct Responder: ~Copyable {
     }
 
     /// Sends the client to TCP, where its address cannot be forged; the reply is as short as the query.
+    @_lifetime(out: copy out)
     private func truncate(
         _ query: borrowing QueryView,
         _ published: PublishedView,
@@ -264,6 +267,7 @@ package struct Responder: ~Copyable {
         }
     }
 
+    @_lifetime(out: copy out)
     private mutating func pass(
         _ query: borrowing QueryView,
         to group: UpstreamGroup,
@@ -287,6 +291,7 @@ package struct Responder: ~Copyable {
         return forward(query, key, route, &out)
     }
 
+    @_lifetime(out: copy out)
     private mutating func refuse(
         _ query: borrowing QueryView,
         _ code: ResponseCode,
@@ -308,6 +313,7 @@ package struct Responder: ~Copyable {
 
     /// Writes a reply without records: the header, the question if it can be repeated, and an OPT
     /// record if the query had one.
+    @_lifetime(out: copy out)
     private func write(
         _ code: ResponseCode,
         flags: UInt16,

@@ -97,6 +97,7 @@ struct UpstreamClient: ~Copyable {
     // MARK: Questions
 
     /// Answers from the cache; returns false if an upstream must be asked.
+    @_lifetime(out: copy out)
     mutating func answerFromCache(
         _ key: borrowing NameKey,
         _ query: borrowing QueryView,

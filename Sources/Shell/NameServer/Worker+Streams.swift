@@ -124,6 +124,7 @@ extension Worker {
     }
 
     /// Writes the reply to one message; returns the query if it must be forwarded.
+    @_lifetime(out: copy out)
     private mutating func respond(
         to message: Span<UInt8>,
         on stream: StreamConnection,

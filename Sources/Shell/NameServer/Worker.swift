@@ -66,6 +66,19 @@ struct Worker: ~Copyable {
             sendBytes: datagramBytesMax
         )
         let spare = try Descriptor.spare()
+        self.init(index, inbox, board, opener, limits, poller, batch, spare)
+    }
+
+    private init(
+        _ index: Int,
+        _ inbox: WorkerInbox,
+        _ board: SnapshotBoard,
+        _ opener: SocketOpener,
+        _ limits: NameServer.Limits,
+        _ poller: consuming Poller,
+        _ batch: consuming DatagramBatch,
+        _ spare: consuming Descriptor
+    ) {
         self.index = index
         self.board = board
         self.poller = poller

@@ -58,7 +58,19 @@ package struct ClusterCopy: ~Copyable {
         as identity: JournalIdentity,
         _ settings: JournalSettings = JournalSettings()
     ) throws(RaftNodeError) {
+        self.init(try Self.newJournal(at: path, identity, settings), identity)
+    }
+
+    private init(_ journal: consuming Journal<DirectoryDisk>, _ identity: JournalIdentity) {
+        self.journal = journal
         self.identity = identity
+    }
+
+    private static func newJournal(
+        at path: String,
+        _ identity: JournalIdentity,
+        _ settings: JournalSettings
+    ) throws(RaftNodeError) -> Journal<DirectoryDisk> {
         let disk: DirectoryDisk
         do throws(SystemError) {
             disk = try DirectoryDisk(path: path)
@@ -71,7 +83,7 @@ package struct ClusterCopy: ~Copyable {
                 seed: KernelRandom.uint64()
             )
             guard opened.report.condition == .new else { throw .file("node.id", .foreign) }
-            journal = opened
+            return opened
         } catch { throw .journal(error) }
     }
 

@@ -56,6 +56,15 @@ struct PeerConnections: ~Copyable {
         if let raw = Self.raw(of: listener) {
             try poller.add(raw, token: Token.listener, for: .read)
         }
+        self.init(settings, inbox, listener, poller)
+    }
+
+    private init(
+        _ settings: RaftNodeSettings,
+        _ inbox: WakeSignal,
+        _ listener: consuming Descriptor?,
+        _ poller: consuming Poller
+    ) {
         self.settings = settings
         self.inbox = inbox
         self.listener = listener

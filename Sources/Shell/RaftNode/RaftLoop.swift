@@ -86,15 +86,15 @@ struct RaftLoop: ~Copyable {
         _ queue: JournalQueue,
         _ raft: consuming Raft,
         _ machine: any StateMachine,
-        listener: consuming Descriptor?
-    ) throws(SystemError) {
+        _ connections: consuming PeerConnections
+    ) {
         self.settings = settings
         self.watch = watch
         self.inbox = inbox
         self.queue = queue
         self.raft = raft
         self.machine = machine
-        connections = try PeerConnections(settings, inbox.signal, listener: listener)
+        self.connections = connections
         transfers = SnapshotTransfers(
             id: settings.id,
             cluster: settings.cluster,

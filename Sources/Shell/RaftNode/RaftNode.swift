@@ -49,18 +49,19 @@ package final class RaftNode<Machine: StateMachine>: Sendable {
             self.inbox = inbox
             let poller = try Poller()
             try poller.add(queue.signal.raw, token: 1, for: .read)
+            let connections = try PeerConnections(settings, inbox.signal, listener: listener)
             let writerBody = Handed(
                 JournalWriter(start.takeJournal(), queue, inbox, Machine.self, poller)
             )
             let loopBody = Handed(
-                try RaftLoop(
+                RaftLoop(
                     settings,
                     stateWatch,
                     inbox,
                     queue,
                     start.takeRaft(),
                     start.machine,
-                    listener: listener
+                    connections
                 )
             )
             writer = try PinnedThread(name: "waggle-journal") { writerBody.take()?.run() }

@@ -33,6 +33,14 @@ struct RaftStart<Machine: StateMachine>: ~Copyable {
             seed: KernelRandom.uint64(),
             at: Clock.now()
         )
+        self.init(journal, raft, machine)
+    }
+
+    private init(
+        _ journal: consuming Journal<DirectoryDisk>,
+        _ raft: consuming Raft,
+        _ machine: Machine
+    ) {
         self.machine = machine
         self.raft = consume raft
         self.journal = consume journal

@@ -34,14 +34,13 @@ package struct FileTree: Sendable {
     /// Measures the tree, without reading contents.
     package func measure() throws(SystemError) -> Size {
         var (size, hasher) = (Size(), Hasher())
-        try walk { path, status, first in
-            for part in [
+        try walk { (path: [CChar], status: stat, first: [CChar]?) in
+            for part: Int in [
                 Int(truncatingIfNeeded: status.st_ino), status.st_size, status.st_ctim.tv_sec,
                 status.st_ctim.tv_nsec,
             ] { hasher.combine(part) }
-            var (bytes, extents) = (
-                first == nil && status.st_mode & S_IFMT != S_IFDIR ? status.st_size : 0, 0
-            )
+            let hasData = first == nil && status.st_mode & S_IFMT != S_IFDIR
+            var (bytes, extents): (Int, Int) = (hasData ? status.st_size : 0, 0)
             // Only then does `tar` look for holes. A running task may have removed the file.
             if status.st_mode & S_IFMT == S_IFREG, status.st_blocks < bytes / 512,
                 let file = try? Self.open(path)
@@ -58,9 +57,9 @@ package struct FileTree: Sendable {
                 $0 + 3 * $1.count + 32
             }
             size.bytes &+= UInt64(bytes)
-            size.archiveBytes &+=
-                UInt64(bytes)
-                &+ UInt64(3_072 + 2 * path.count + (first?.count ?? 0) + attributes + 64 * extents)
+            let names: Int = 2 * path.count + (first?.count ?? 0)
+            let headers: Int = 3_072 + names + attributes + 64 * extents
+            size.archiveBytes &+= UInt64(bytes) &+ UInt64(headers)
             return true
         }
         size.fingerprint = hasher.finalize()
@@ -196,7 +195,7 @@ package struct FileTree: Sendable {
             guard try visit(path, status, first) else { return }
             if kind == S_IFDIR {
                 waiting += try Self.names(in: path).map {
-                    path.dropLast() + [47] + $0.map { CChar(truncatingIfNeeded: $0) } + [0]
+                    Array(path.dropLast()) + [47] + $0.map { CChar(truncatingIfNeeded: $0) } + [0]
                 }
             }
         }

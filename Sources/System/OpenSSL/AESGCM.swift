@@ -1,3 +1,4 @@
+import Base
 import COpenSSL
 
 /// AES-GCM with one key (NIST SP 800-38D): nonces of 12 bytes, tags of 16.

@@ -1,3 +1,4 @@
+import Base
 import COpenSSL
 
 /// A buffer between Swift and OpenSSL functions that read or write a BIO.

@@ -1,3 +1,4 @@
+import Base
 import COpenSSL
 
 /// One side of a TLS 1.3 connection without a socket; the caller transports the bytes.

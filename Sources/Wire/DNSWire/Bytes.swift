@@ -13,12 +13,14 @@ extension Span where Element == UInt8 {
 
 extension OutputSpan where Element == UInt8 {
     @inline(__always)
+    @_lifetime(self: copy self)
     package mutating func append(uint16 value: UInt16) {
         append(UInt8(truncatingIfNeeded: value >> 8))
         append(UInt8(truncatingIfNeeded: value))
     }
 
     @inline(__always)
+    @_lifetime(self: copy self)
     package mutating func append(uint32 value: UInt32) {
         append(uint16: UInt16(truncatingIfNeeded: value >> 16))
         append(uint16: UInt16(truncatingIfNeeded: value))
@@ -31,10 +33,12 @@ extension OutputSpan where Element == UInt8 {
     }
 
     @inline(__always)
+    @_lifetime(self: copy self)
     package mutating func append(bytes: [UInt8], _ range: Range<Int>) {
         append(bytes.span, range)
     }
 
+    @_lifetime(self: copy self)
     package mutating func append(bytes: [UInt8]) {
         for byte in bytes { append(byte) }
     }

@@ -99,13 +99,17 @@ extension SpecReview {
         let directories = container.mounts.filter { $0.kind == .bind }.map(\.source).filter {
             node.socketDirectories.contains($0.hasSuffix("/") ? String($0.dropLast()) : $0)
         }
-        let all =
-            SpecWarnings.unknown(in: fields.object.members, of: "", SpecWarnings.serviceMembers)
-            + (ignored(in: spec) + container.ignored).filter(\.isAsked).map {
-                "\($0.name) has no effect: \($0.why)"
-            }
-            + directories.map(SocketMounts.warning) + ignoredOptions(in: spec)
-            + unknownLabels(in: spec) + sharedVolumes(in: spec) + zonePorts(in: spec)
+        var all = SpecWarnings.unknown(
+            in: fields.object.members,
+            of: "",
+            SpecWarnings.serviceMembers
+        )
+        all += (ignored(in: spec) + container.ignored).filter(\.isAsked).map {
+            "\($0.name) has no effect: \($0.why)"
+        }
+        all += directories.map(SocketMounts.warning) + ignoredOptions(in: spec)
+        all +=
+            unknownLabels(in: spec) + sharedVolumes(in: spec) + zonePorts(in: spec)
             + aliases(in: spec)
         var seen: Set<String> = []
         return all.isEmpty ? .null : .strings(all.filter { seen.insert($0).inserted }.prefix(20))

@@ -1,3 +1,5 @@
+import Base
+
 /// Big-endian numbers and byte ranges, as memberlist's framing needs them.
 extension Span where Element == UInt8 {
     @inline(__always)

@@ -1,3 +1,5 @@
+import Base
+
 /// Little-endian numbers, as in every file of a journal.
 extension [UInt8] {
     mutating func put(_ number: UInt64) {

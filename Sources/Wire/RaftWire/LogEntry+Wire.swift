@@ -112,6 +112,7 @@ extension WireWriter {
 }
 
 extension WireReader {
+    @_lifetime(self: copy self)
     mutating func entries(after previous: LogIndex) throws(WireFault) -> [LogEntry] {
         let count = try count(bytes: 3)
         var entries: [LogEntry] = []

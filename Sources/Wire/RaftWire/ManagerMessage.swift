@@ -106,6 +106,7 @@ extension WireWriter {
 
 extension WireReader {
     /// An offer's Raft message has the same sender and receiver.
+    @_lifetime(self: copy self)
     fileprivate mutating func snapshot(
         _ cluster: ClusterIdentity,
         from: RaftID,

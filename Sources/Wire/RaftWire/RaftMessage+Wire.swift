@@ -105,6 +105,7 @@ extension WireWriter {
 }
 
 extension WireReader {
+    @_lifetime(self: copy self)
     mutating func raft(
         _ cluster: ClusterIdentity,
         from: RaftID,

@@ -57,6 +57,7 @@ struct WireReader: ~Escapable {
     }
 
     /// Reads the number of items that take at least `bytes` each.
+    @_lifetime(self: copy self)
     mutating func count(max: Int = .max, bytes: Int = 1) throws(WireFault) -> Int {
         let start = at
         let value = try number()
@@ -66,6 +67,7 @@ struct WireReader: ~Escapable {
     }
 
     /// Reads a length and that many bytes.
+    @_lifetime(self: copy self)
     mutating func bytes(max: Int = .max) throws(WireFault) -> [UInt8] {
         let count = try count(max: max)
         let start = at

@@ -5,7 +5,8 @@ enum Rooms {
     /// Other targets of this package that a target may import.
     static let uses: [String: Set<String>] = [
         // Core
-        "Base": [],
+        "Backports": [],
+        "Base": ["Backports"],
         "Raft": [],
         "SwarmCore": ["Raft"],
         "Gossip": [],

@@ -63,7 +63,7 @@ struct WorkWorld: ~Copyable {
     }
 
     var work: Work
-    let rules: Work.Rules
+    private(set) var rules: Work.Rules
     var generator: SeededGenerator
     var faults: Faults
     private(set) var now = Moment.zero

@@ -11,10 +11,11 @@ extension SnapshotTransfers {
             refuse(mark.id, .noRoom, to: peer)
             return
         }
-        if let current = receiving {
+        if var current = receiving {
             let term = current.message?.term ?? .zero
             if current.mark == mark {
-                if offer.term >= term { receiving?.message = offer }
+                if offer.term >= term { current.message = offer }
+                receiving = current
                 answer(peer)
                 return
             }

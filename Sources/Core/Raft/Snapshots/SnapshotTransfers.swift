@@ -106,11 +106,11 @@ public struct SnapshotTransfers: ~Copyable, Engine, Sendable {
     }
 
     /// This node's number.
-    public let id: RaftID
+    public private(set) var id: RaftID
     /// Messages of other clusters are ignored.
-    public let cluster: ClusterIdentity
+    public private(set) var cluster: ClusterIdentity
     /// The rules that the engine was created with.
-    public let rules: RaftRules
+    public private(set) var rules: RaftRules
     package internal(set) var counts = Counts()
     /// Sorted by number.
     var sendings: [(peer: RaftID, sending: Sending)] = []

@@ -33,7 +33,7 @@ package struct NodeSession: ~Copyable, Engine {
         var leaderLevel = NodeLevel.first
     }
 
-    private let layout = PassedByAddress()
+    private var layout = PassedByAddress()
     private var phase = Phase.away
     /// When the phase is over: the next attempt is due, or the connection counts as lost.
     private var limit: Moment

@@ -48,7 +48,7 @@ package struct Leader: ~Copyable, Engine {
         case postponed
     }
 
-    private let layout = PassedByAddress()
+    private var layout = PassedByAddress()
     private var state: ClusterState
     private var orchestrator: Orchestrator
     private var scheduler: Scheduler

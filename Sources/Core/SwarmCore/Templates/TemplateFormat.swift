@@ -132,7 +132,7 @@ struct TemplateFormat {
                 isNegative: number < 0
             )
         case (_, "v"), (.bool, "t"): return padded(value.bytes)
-        default: return Array("%!\(verb)(\(value.type)=".utf8) + text(value, "v") + ")".utf8
+        default: return Array("%!\(verb)(\(value.type)=".utf8) + text(value, "v") + Array(")".utf8)
         }
     }
 

@@ -220,7 +220,8 @@ actor GossipControl {
         try await loop.perform { [memberNews, weak self] state in
             state.gossip.readers.members = { memberNews.publish(()) }
             state.gossip.readers.replaceIdentity = { [weak self] in
-                Task { await self?.replaceIdentity(of: service) }
+                guard let self else { return }
+                Task { await self.replaceIdentity(of: service) }
             }
             state.begin(service)
         }

@@ -167,10 +167,8 @@ struct LocalResolvers: Sendable {
     {
         let kind = [8, 0].map { UInt8(truncatingIfNeeded: type.code >> $0) }
         // Recursion desired, and one question.
-        let message =
-            KernelRandom.bytes(2) + [1, 0, 0, 1, 0, 0, 0, 0, 0, 0] + name.bytes + [0] + kind + [
-                0, 1,
-            ]
+        let header: [UInt8] = KernelRandom.bytes(2) + [1, 0, 0, 1, 0, 0, 0, 0, 0, 0]
+        let message = [UInt8]([header, name.bytes, [0], kind, [0, 1]].joined())
         return await withTaskGroup(of: String?.self) { group in
             for upstream in upstreams {
                 let exchange = DNSExchange(

@@ -25,12 +25,12 @@ struct CompactWorld: ~Copyable {
         case fault, second
     }
 
-    let episode: Episode
-    let nodes: Int
-    let rules: CompactRules
-    let lengths: CompactLengths
-    let order: RoundOrder
-    let end: UInt64
+    private(set) var episode: Episode
+    private(set) var nodes: Int
+    private(set) var rules: CompactRules
+    private(set) var lengths: CompactLengths
+    private(set) var order: RoundOrder
+    private(set) var end: UInt64
     var generator: FastGenerator
     var now = CompactWorld.start
     var queue = EventQueue(start: CompactWorld.start)
@@ -44,7 +44,7 @@ struct CompactWorld: ~Copyable {
     var views: [CompactView] = []
     /// Pending broadcasts: a bit for each place, in `words` words for each node.
     var broadcasting: [UInt64]
-    let words: Int
+    private(set) var words: Int
     var probes = Pool<SlowProbe>()
 
     // Reused buffers, so that a datagram allocates no memory.

@@ -35,20 +35,20 @@ struct GossipWorld: ~Copyable {
         let bytes: Int
     }
 
-    private let layout = PassedByAddress()
-    let episode: Episode
-    let preset: Preset
-    let rules: MembershipRules
-    let chance: Chance
-    let nodes: Int
+    private var layout = PassedByAddress()
+    private(set) var episode: Episode
+    private(set) var preset: Preset
+    private(set) var rules: MembershipRules
+    private(set) var chance: Chance
+    private(set) var nodes: Int
     /// When the run may end, and when it must.
-    let enough: UInt64
-    let end: UInt64
+    private(set) var enough: UInt64
+    private(set) var end: UInt64
     var now = GossipWorld.start
     var queue = EventQueue(start: GossipWorld.start)
     var hosts: UniqueArray<Host>
     var names: [NodeName]
-    let addresses: [PeerAddress]
+    private(set) var addresses: [PeerAddress]
     var parcels = Pool<Parcel>()
     var streams = Pool<StreamRecord>()
     var streamSerial: UInt32 = 0
@@ -58,7 +58,7 @@ struct GossipWorld: ~Copyable {
     var seen = Observations()
 
     // Observed state.
-    let isDegraded: [Bool]
+    private(set) var isDegraded: [Bool]
     var crashCaseOf: [Int]
     var crashCases: [CrashCase] = []
     var broadcastCaseOf: [Int]

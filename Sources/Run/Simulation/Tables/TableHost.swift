@@ -1,3 +1,4 @@
+import BasicContainers
 import Base
 import Gossip
 
@@ -59,5 +60,13 @@ struct TableHost: ~Copyable {
             arrivalsTaken = 0
         }
         return arrival
+    }
+}
+
+extension TableWorld {
+    /// Swift 6.2 cannot read a host's field through the array outside a mutating method.
+    @inline(__always)
+    func read<Value>(_ node: Int, _ field: (borrowing TableHost) -> Value) -> Value {
+        field(hosts[node])
     }
 }

@@ -82,8 +82,8 @@ extension TableWorld {
     /// Whether some node still has a deleted record.
     private func isStillKept(_ record: Int) -> Bool {
         let network = networks[episode.network(record)]
-        for node in 0..<nodes where hosts[node].condition == .running {
-            let entry = hosts[node].tables.entry(keys[record], of: network)
+        for node in 0..<nodes where read(node, { $0.condition }) == .running {
+            let entry = read(node, { $0.tables.entry(keys[record], of: network) })
             if let entry, !entry.isDeleted { return true }
         }
         return false

@@ -171,9 +171,9 @@ extension TableWorld {
     /// The records that a reader of the node finds.
     private func shownBy(_ node: Int) -> [TableOracle.Shown] {
         var shown: [TableOracle.Shown] = []
-        guard hosts[node].condition == .running else { return [] }
+        guard read(node, { $0.condition }) == .running else { return [] }
         for network in networks {
-            for entry in hosts[node].tables.entries(of: network) where entry.isVisible {
+            for entry in read(node, { $0.tables.entries(of: network) }) where entry.isVisible {
                 shown.append(
                     TableOracle.Shown(
                         record: RecordName.record(entry.entry),
@@ -235,7 +235,7 @@ extension TableWorld {
 
     private func isSettled() -> Bool {
         // The readers' view is quick to check; the engines' state decides.
-        for node in 0..<nodes where hosts[node].condition == .running {
+        for node in 0..<nodes where read(node, { $0.condition }) == .running {
             for record in 0..<records where oracle.machine(of: record) != node {
                 let isOn = oracle.isOn(node, episode.network(record))
                 let expected = isOn ? oracle.expected(record) : 0
@@ -244,9 +244,9 @@ extension TableWorld {
         }
         for (number, network) in networks.enumerated() {
             let on = (0..<nodes).filter { oracle.isOn($0, number) }
-            for node in on where hosts[node].condition == .running {
-                if !hosts[node].tables.isSynced(network) { return false }
-                if hosts[node].tables.participantCount(of: network) != on.count - 1 {
+            for node in on where read(node, { $0.condition }) == .running {
+                if !read(node, { $0.tables.isSynced(network) }) { return false }
+                if read(node, { $0.tables.participantCount(of: network) }) != on.count - 1 {
                     return false
                 }
             }

@@ -34,27 +34,27 @@ struct TableWorld: ~Copyable {
         var isStream = false
     }
 
-    private let layout = PassedByAddress()
-    let episode: TableEpisode
-    let preset: TablePreset
-    let chance: Chance
-    let nodes: Int
-    let records: Int
-    let end: UInt64
+    private var layout = PassedByAddress()
+    private(set) var episode: TableEpisode
+    private(set) var preset: TablePreset
+    private(set) var chance: Chance
+    private(set) var nodes: Int
+    private(set) var records: Int
+    private(set) var end: UInt64
     var now = TableWorld.start
     var queue = EventQueue(start: TableWorld.start)
     var hosts: UniqueArray<TableHost>
     var names: [NodeName]
-    let addresses: [PeerAddress]
-    let keys: [EntryKey]
-    let networks: [NetworkID]
+    private(set) var addresses: [PeerAddress]
+    private(set) var keys: [EntryKey]
+    private(set) var networks: [NetworkID]
     var parcels = Pool<Parcel>()
     var streams = Pool<StreamRecord>()
     var streamSerial: UInt32 = 0
     var weather: Weather
     var packing = Packing()
     var tablePacking = TablePacking()
-    let shelf = MessageShelf()
+    private(set) var shelf = MessageShelf()
     /// Decoded broadcasts, so that each is decoded once for all nodes.
     var broadcasts: [[UInt8]: TableMessage] = [:]
     var happened = Happenings()
@@ -71,7 +71,7 @@ struct TableWorld: ~Copyable {
     /// Since when a node hides a live record, by `node * records + record`.
     var hiddenSince: [Int: UInt64] = [:]
     /// Machines that will restart with their identity and records.
-    let returning: Set<Int>
+    private(set) var returning: Set<Int>
     var runningSince: [UInt64]
     var joined: [UInt64]
     var deletedInSplit: [Int] = []
@@ -130,7 +130,7 @@ struct TableWorld: ~Copyable {
     }
 
     func moment(of node: Int) -> Moment {
-        Moment(nanoseconds: now + hosts[node].clockAhead)
+        Moment(nanoseconds: now + read(node, { $0.clockAhead }))
     }
 
     // MARK: Start

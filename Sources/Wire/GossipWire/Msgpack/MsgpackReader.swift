@@ -26,6 +26,7 @@ struct MsgpackReader: ~Escapable {
         try items(.array, bytesEach: 1)
     }
 
+    @_lifetime(self: copy self)
     private mutating func items(
         _ kind: MsgpackHead.Kind,
         bytesEach: Int
@@ -55,6 +56,7 @@ struct MsgpackReader: ~Escapable {
     }
 
     /// Reads an integer of any format that fits `Number`; 0 for nil.
+    @_lifetime(self: copy self)
     mutating func integer<Number: FixedWidthInteger>(
         _ type: Number.Type = Number.self
     ) throws(MsgpackFault) -> Number {

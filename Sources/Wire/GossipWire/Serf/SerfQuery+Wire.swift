@@ -162,6 +162,7 @@ extension SerfFilter {
 
 extension MsgpackReader {
     /// Reads an array of strings or byte arrays; empty for nil.
+    @_lifetime(self: copy self)
     mutating func list(countMax: Int) throws(MsgpackFault) -> [[UInt8]] {
         let count = try array()
         guard count <= countMax else { throw .count(claimed: count, limit: countMax) }

@@ -99,6 +99,7 @@ struct ProtobufReader: ~Escapable {
     }
 
     /// Skips `count` bytes and returns their range.
+    @_lifetime(self: copy self)
     mutating func take(_ count: UInt64) throws(TableFault) -> Range<Int> {
         guard count <= UInt64(end - at) else {
             throw .truncated(needed: Int(clamping: UInt64(at) + min(count, 1 << 62)), have: end)

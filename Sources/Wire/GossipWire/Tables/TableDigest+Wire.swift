@@ -107,6 +107,7 @@ extension TableDigest {
 
 extension ProtobufReader {
     /// Reads a length and that many bytes; at least one.
+    @_lifetime(self: copy self)
     fileprivate mutating func name(bytesMax: Int) throws(TableFault) -> [UInt8] {
         let range = try take(try varint())
         guard !range.isEmpty, range.count <= bytesMax else {

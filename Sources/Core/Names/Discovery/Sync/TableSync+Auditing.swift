@@ -18,7 +18,7 @@ extension TableSync {
     mutating func cancelAudit() { if audit.take() != nil { put(.audited(nil)) } }
 
     mutating func compare(_ listing: TableListing, _ registry: inout Registry, at now: Moment) {
-        guard var comparison = audit?.comparison, let own = run?.own else { return }
+        guard case (let number, var comparison)? = audit, let own = run?.own else { return }
         let id = listing.network
         // A table that is being read again is expected to differ.
         if let table = tables[id], table.awaited == nil {
@@ -45,7 +45,7 @@ extension TableSync {
             }
         }
         comparison.skip(id)
-        audit?.comparison = comparison
+        audit = (number, comparison)
         guard comparison.isDone else { return }
         registry.note(drift: comparison.differences)
         endAudit(differences: comparison.differences)

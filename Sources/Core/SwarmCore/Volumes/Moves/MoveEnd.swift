@@ -257,7 +257,7 @@ package struct MoveEnd: Sendable {
                 steps.append(
                     .setAside(
                         name,
-                        as: name + Self.asideInfix + String(order.id, radix: 16).prefix(8)
+                        as: "\(name)\(Self.asideInfix)\(String(order.id, radix: 16).prefix(8))"
                     )
                 )
             }

@@ -1,0 +1,3 @@
+#if compiler(<6.3)
+@_exported public import Backports
+#endif
