@@ -6,6 +6,10 @@ CONFIGURATION := .ci/swift-format.json
 RELEASE := .build/release/waggle
 TESTS := .build-debug/debug/wagglePackageTests.xctest --testing-library swift-testing
 
+# The architecture of `make deb` and `make dist`; an amd64 machine can also build for arm64.
+NATIVE := $(shell dpkg --print-architecture 2> /dev/null)
+ARCH := $(NATIVE)
+
 # The seconds each fuzz target runs.
 SECONDS_PER_TARGET ?= 60
 
@@ -54,19 +58,29 @@ SEEDS ?= 2000
 # intermediate code refuses. What comes of it runs.
 WITHOUT_VERIFIER := -Xswiftc -Xfrontend -Xswiftc -disable-llvm-verify
 
-.PHONY: help run demo deb dist test test-all check-release test-peers test-release test-machine test-stacks test-upgrade test-churn steady bench soak cluster-soak managers-soak scale ring simulate mutations fuzz asan tsan format lint build dependencies install clean
+.PHONY: help run demo deb dist test test-all check-release test-peers test-release test-machine test-image test-stacks test-upgrade test-churn steady bench soak cluster-soak managers-soak scale ring simulate mutations fuzz asan tsan format lint build dependencies install clean
 
 ##@ Build and run
 
 build: dependencies ## build the release executable
 	@.ci/executable release
 
-deb: build ## build a Debian package, .build-deb/waggle_VERSION_ARCHITECTURE.deb
+deb: dependencies ## build a Debian package, .build-deb/waggle_VERSION_ARCH.deb; ARCH=arm64 cross-builds, as root
 	@.ci/install deb
+ifeq ($(ARCH),$(NATIVE))
+	@.ci/executable release
 	@.ci/deb/build .build .build-deb
+else ifeq ($(NATIVE) $(ARCH),amd64 arm64)
+	@.ci/install cross
+	@.ci/cross/build
+	@.ci/portable .build-arm64/release/waggle
+	@.ci/deb/build .build-arm64 .build-deb
+else
+	@echo "waggle: this machine cannot build for '$(ARCH)'; leave ARCH out, or use ARCH=arm64 on amd64" >&2; exit 2
+endif
 
 dist: deb ## build the package, an archive for other distributions, and their checksums, in .build-dist
-	@.ci/dist/build .build-deb/waggle_*.deb .build-dist
+	@.ci/dist/build .build-deb/waggle_*_$(ARCH).deb .build-dist
 
 run: dependencies ## start a daemon, show names resolving, and keep running
 	@waggle=$$(.ci/executable quick) && WAGGLE_BIN=$$waggle exec fixtures/demo/run
@@ -95,9 +109,10 @@ test: dependencies ## build and run the quick tests; SUITE=Overlay builds and ru
 test-all: dependencies ## the quick tests, the simulators and the suites with sockets, with all seeds
 	@.ci/tests all
 
-check-release: ## what a release needs beyond .ci/run: all seeds, the package, fuzzing, mutations, stacks, upgrade, churn; as root
+check-release: ## what a release needs beyond .ci/run: all seeds, the package, fuzzing, mutations, stacks, upgrade, churn, the image, arm64; as root
 	@WAGGLE_STRICT=1 $(MAKE) --no-print-directory --keep-going --jobs 1 SECONDS_PER_TARGET=10 \
-		test-all test-release fuzz mutations test-stacks test-upgrade test-churn
+		test-all test-release fuzz mutations test-stacks test-upgrade test-churn test-image
+	@$(MAKE) --no-print-directory dist ARCH=arm64
 
 test-peers: ## tests with real processes, and with serf, memberlist, dockerd, podman and other resolvers
 	@.ci/tests peers
@@ -109,7 +124,14 @@ test-release: ## tests of the optimised executable and its package: counts, floo
 test-machine: dist ## install the package and the archive on Debian 13 guests and run SCENARIOS there; as root
 	@.ci/install machine
 	@.ci/tools machine
-	@Tests/Scripts/machine/run .build-dist/waggle_*.deb $(SCENARIOS)
+	$(if $(filter arm64,$(or $(SCENARIOS),arm64)),@$(MAKE) --no-print-directory dist ARCH=arm64)
+	@Tests/Scripts/machine/run .build-dist/waggle_*_amd64.deb $(SCENARIOS)
+	$(if $(SCENARIOS),,@.ci/install peers && Tests/Scripts/stacks/run $(RELEASE) user-namespace)
+
+test-image: ## build the Dockerfile on locally made base images, and run two daemons from it; as root
+	@.ci/install image
+	@.ci/tools
+	@Tests/Scripts/image
 
 test-stacks: build ## run Traefik, nginx, etcd, dnsmasq, Prometheus, PostgreSQL, Compose, docker-py's tests and a browser on two nodes; as root
 	@.ci/install peers stacks
@@ -179,6 +201,6 @@ format: ## rewrite the sources in the house format
 
 lint: ## check the format and the scripts without changing anything
 	swift format lint --strict --configuration $(CONFIGURATION) -r Sources Tests
-	shellcheck --external-sources --source-path=SCRIPTDIR .ci/bench .ci/build .ci/dist/* .ci/executable .ci/lint-python .ci/portable .ci/run .ci/tools fixtures/differential/observe \
+	shellcheck --external-sources --source-path=SCRIPTDIR .ci/bench .ci/build .ci/cross/build .ci/cross/toolchain .ci/unpack .ci/dist/* .ci/executable .ci/lint-python .ci/portable .ci/run .ci/tools fixtures/differential/observe \
 		$$(find Tests/Scripts -type f \( -name '*.sh' -o ! -name '*.*' \))
 	.ci/lint-python
