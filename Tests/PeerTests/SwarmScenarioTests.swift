@@ -62,6 +62,9 @@ struct SwarmScenarioTests {
         #expect(outcome.status == 0, "\(outcome)")
     }
 
+    @Test("the mesh and the tutorial work in a user namespace, as in LXC")
+    func userNamespace() async throws { try await run("user-namespace") }
+
     @Test("a volume moves whole, or not at all")
     func volumes() async throws { try await run("volumes") }
 
