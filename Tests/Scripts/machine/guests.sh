@@ -4,7 +4,9 @@
 #
 # shellcheck disable=SC2016 # The guests expand the variables of their commands.
 # `image` is the directory of make-image, `work` one for this scenario, and `space` the namespace's name.
-declare image root work space
+# `kinds[N]` is `apparmor`, `old`, `newest` or `arm64` for a guest that is no plain Debian 13.
+declare here image root work space
+declare -a kinds
 
 # Runs a program beside the guests.
 client() { ip netns exec "$space" "$@"; }
@@ -27,21 +29,40 @@ make_network() {
     done
 }
 
+# Makes what a kind of guest needs, unless an earlier scenario has.
+prepare() (
+    flock 9
+    [ "$1" != arm64 ] || [ -e "$image/arm64.raw" ] || "$here/make-arm64" "$image"
+    [ ! -e "$image/$1/modules.raw" ] || return 0
+    case $1 in
+        old) "$here/make-kernel" "$image/$1" bullseye:amd64 linux-image-amd64 ;;
+        newest) "$here/make-kernel" "$image/$1" sid:amd64 linux-image-amd64 ;;
+        arm64) "$here/make-kernel" "$image/$1" sid:arm64 linux-image-arm64-16k ;;
+    esac
+) 9> "$image/lock"
+
 # Powers guests on, with the disks that they had, and waits until they have booted.
 boot() {
-    local n masks tuning
+    local n masks tuning kind kernel disk emulator more
     # These take minutes under emulation; dockerd loads its own AppArmor profile.
-    masks=$(printf ' systemd.mask=%s.service' apparmor user@ modprobe@{drm,efi_pstore,configfs,fuse})
+    masks=$(printf ' systemd.mask=%s.service' user@ ldconfig systemd-{hwdb,journal-catalog}-update serial-getty@ttyAMA0 \
+        modprobe@{drm,efi_pstore,configfs,fuse})
     # Hardening and self-tests that only cost time here.
     tuning='mitigations=off norandmaps init_on_alloc=0 cryptomgr.notests'
     # The kernel must not use cmpxchg16b: it has crashed right after that instruction under QEMU 7.2.
     for n; do
-        [ -e "$work/node$n.qcow2" ] || qemu-img create -q -f qcow2 -F raw -b "$image/disk.raw" "$work/node$n.qcow2"
-        client "$root/.build-tools/bin/qemu-system-x86_64" -accel tcg -cpu Westmere -smp 1 -m 2048 -nodefaults -display none \
+        kind=${kinds[n]:-plain} kernel=$image disk=disk.raw emulator=(x86_64 -cpu Westmere) more=()
+        local words="console=ttyS0 clearcpuid=cx16"
+        prepare "$kind"
+        [ "$kind" != arm64 ] || disk=arm64.raw emulator=(aarch64 -M virt -cpu neoverse-n1) words=console=ttyAMA0
+        [ "$kind" = apparmor ] || words+=" systemd.mask=apparmor.service"
+        [ ! -e "$image/$kind" ] || kernel=$image/$kind more=(-drive "file=$image/$kind/modules.raw,if=virtio,format=raw,readonly=on")
+        [ -e "$work/node$n.qcow2" ] || qemu-img create -q -f qcow2 -F raw -b "$image/$disk" "$work/node$n.qcow2"
+        client "$root/.build-tools/bin/qemu-system-${emulator[0]}" "${emulator[@]:1}" -accel tcg -smp 1 -m 2048 -nodefaults -display none \
             -daemonize -pidfile "$work/node$n.pid" -serial "file:$work/node$n.log" \
-            -kernel "$image/vmlinuz" -initrd "$image/initrd.img" \
-            -append "root=/dev/vda rw console=ttyS0 quiet $tuning clearcpuid=cx16 net.ifnames=0 systemd.hostname=node$n$masks" \
-            -drive "file=$work/node$n.qcow2,if=virtio" -device virtio-rng-pci \
+            -kernel "$kernel/vmlinuz" -initrd "$kernel/initrd.img" \
+            -append "root=/dev/vda rw quiet $tuning $words net.ifnames=0 systemd.hostname=node$n$masks" \
+            -drive "file=$work/node$n.qcow2,if=virtio" "${more[@]}" -device virtio-rng-pci \
             -virtfs "local,path=$work/share,mount_tag=share,security_model=none,readonly=on" \
             -netdev "tap,id=lan,ifname=tap$n,script=no,downscript=no" \
             -device "virtio-net-pci,netdev=lan,mac=52:54:00:00:00:0$n,romfile="
@@ -105,7 +126,7 @@ install_package() {
     local n
     for n; do
         check "node$n installs the package" on "$n" '
-            install /mnt/docker /usr/local/bin/
+            [ "$(uname -m)" != x86_64 ] || install /mnt/docker /usr/local/bin/
             before=$(systemctl show -p MainPID docker)
             '"${installer:-apt-get install -y -qq /mnt/waggle.deb}"'
             [ "$(systemctl show -p MainPID docker)" = "$before" ]

@@ -7,7 +7,7 @@ cp "$(dirname "$package")"/* "$work/share/"
 boot 1 2
 install_package 1
 for n in 1 2; do
-    check "node$n unpacks the archive" on "$n" '(cd /mnt && sha256sum -c SHA256SUMS) && tar -xzf /mnt/waggle-*.tar.gz'
+    check "node$n unpacks the archive" on "$n" '(cd /mnt && sha256sum -c SHA256SUMS) && tar -xzf /mnt/waggle-*-amd64.tar.gz'
 done
 check "the script leaves the package alone" on 1 'waggle-*/install 2>&1 | grep "Debian package is installed"'
 check "it names what a machine lacks, and changes nothing" on 2 '
