@@ -36,7 +36,7 @@ package final class NodeRuntime: Sendable {
     package var manager: SwarmManager? { driver.status.manager }
     /// Nil outside of a swarm.
     package var member: Member? { driver.status.phase.activeMember }
-    /// Nil outside of a swarm. A reader that keeps them keeps their descriptors open.
+    /// Nil outside of a swarm; a reader that keeps them keeps their descriptors open.
     package var parts: NodeParts? { driver.status.parts }
     /// Nil outside of a swarm.
     package var paths: PathMonitor? { parts == nil ? nil : machine.paths }

@@ -222,7 +222,9 @@ extension SwarmWorld {
         }
     }
 
-    /// Does what `docker service ps` says. Only the choice among replicas' copies needs a command.
+    /// Does what `docker service ps` says.
+    ///
+    /// Only the choice among replicas' copies needs a command.
     private func followStoryAdvice() {
         for node in state.allNodes where node.spec.availability != .active {
             set(.active, of: node)

@@ -26,7 +26,9 @@ package struct Problem: Hashable, Sendable {
     /// Kept as a name, so that a new kind needs no new rules; empty before rules 8.
     package var kindName: String
     package var complaint: Complaint
-    /// The published port that it concerns, or 0. Without a port or a task it concerns all services on the node.
+    /// The published port that it concerns, or 0.
+    ///
+    /// Without a port or a task it concerns all services on the node.
     package var port: UInt32
     package var task: TaskID?
 

@@ -1,7 +1,9 @@
 import HTTPAPI
 import JSONWire
 
-/// What commands read of the objects of Docker's API. They change and pass on `json`, which has all fields.
+/// What commands read of the objects of Docker's API.
+///
+/// They change and pass on `json`, which has all fields.
 enum Docker {
     struct Named: JSONFields { let name: String }
     struct Version: JSONFields { let index: Int }

@@ -48,7 +48,7 @@ struct DockerSwarmReader {
         return (saved, all)
     }
 
-    /// Waggle keeps tasks at their data without them. Returns a note for each service.
+    /// Waggle keeps tasks at their data without them; returns a note for each service.
     private static func removeAddedPlacement(
         from services: inout JSONValue?,
         in swarm: Docker.Swarm
