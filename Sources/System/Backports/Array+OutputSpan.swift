@@ -1,6 +1,6 @@
 // Swift 6.3 has both in its standard library.
 extension Array {
-    /// Creates an array with room for so many elements, which the closure appends.
+    /// Creates an array with the given capacity, and lets the closure append its elements.
     @inlinable
     package init<Failure>(
         capacity: Int,
@@ -16,7 +16,7 @@ extension Array {
         if let failure { throw failure }
     }
 
-    /// Appends at most so many elements.
+    /// Reserves the given capacity, and lets the closure append elements to it.
     @inlinable
     package mutating func append<Failure>(
         addingCapacity count: Int,
