@@ -248,7 +248,7 @@ let package = Package(
         ),
 
         // Run: the only place where shells meet.
-        run("Configuration", ["Base", "HTTPAPI", "JSONWire", "Names"]),
+        run("Configuration", ["Base", "HTTPAPI", "JSONWire", "Names", "SwarmCore"]),
         run(
             "Transfers",
             [

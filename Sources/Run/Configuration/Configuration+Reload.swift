@@ -19,7 +19,7 @@ extension Configuration {
             ("gossip.delegate", gossip?.delegate == running.gossip?.delegate),
             ("gossip.keys", gossip?.keys == running.gossip?.keys),
             ("cluster", cluster == running.cluster),
-            ("engine", engine == running.engine && devices == running.devices),
+            ("engine", engine == running.engine && allowed == running.allowed),
             ("metrics.listen", metrics.listen == running.metrics.listen),
             ("metrics.nameSample", metrics.nameSample == running.metrics.nameSample),
             ("log.level", log.level == running.log.level),

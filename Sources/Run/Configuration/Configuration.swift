@@ -1,3 +1,4 @@
+package import SwarmCore
 package import Base
 package import HTTPAPI
 package import Names
@@ -20,8 +21,7 @@ package struct Configuration: Hashable, Sendable {
     /// Nil by default.
     package var cluster: Cluster?
     package var engine: Engine
-    /// The devices that tasks may have, as in `engine.devices`.
-    package var devices: [String] = []
+    package var allowed = Allowed()
     package var overlay: Overlay
     package var metrics: Metrics
     package var log: Log
@@ -225,5 +225,13 @@ extension Configuration {
             self.format = format
             self.querySample = querySample
         }
+    }
+}
+
+extension Configuration {
+    /// What tasks may have, as in `engine.devices` and `engine.security`.
+    package struct Allowed: Hashable, Sendable {
+        package var devices: [String] = []
+        package var security: [SecurityOption] = []
     }
 }

@@ -55,6 +55,7 @@ struct ConfigurationKey {
         ConfigurationKey("cluster.init", .truth),
         ConfigurationKey("engine.socket", .text, flag: "--engine"),
         ConfigurationKey("engine.devices", .list),
+        ConfigurationKey("engine.security", .list),
         ConfigurationKey("overlay.balance", .truth),
         ConfigurationKey("overlay.publish", .list),
         ConfigurationKey("overlay.limitForwarding", .truth),

@@ -1,3 +1,4 @@
+import SwarmCore
 import Base
 import HTTPAPI
 import JSONWire
@@ -108,16 +109,22 @@ extension ConfigurationReader {
 
     func engine(
         _ root: inout ObjectReader
-    ) throws(FieldError) -> (socket: Configuration.Engine, devices: [String]) {
-        if root.isNull("engine") { return (.absent, []) }
+    ) throws(FieldError) -> (socket: Configuration.Engine, allowed: Configuration.Allowed) {
+        if root.isNull("engine") { return (.absent, .init()) }
         var reader = try section("engine", of: &root)
         let socket = try reader.absolutePath("socket")
         let wanted = "paths such as /dev/dri or /dev/ttyUSB*"
         let devices = try reader.list("devices", as: wanted) { path in
             path.hasPrefix("/dev/") && path.last != "/" && !path.contains("..") ? path : nil
         }
+        let options = SecurityOption.allCases.filter(\.loosens).map(\.rawValue).joined(
+            separator: ", "
+        )
+        let security = try reader.list("security", as: "some of \(options)") { SecurityOption($0) }
         try reader.finish()
-        return (socket.map { .socket($0) } ?? .standard, devices)
+        return (
+            socket.map { .socket($0) } ?? .standard, .init(devices: devices, security: security)
+        )
     }
 
     func metrics(_ root: inout ObjectReader) throws(FieldError) -> Configuration.Metrics {

@@ -41,7 +41,7 @@ struct ConfigurationReader {
             gossip: try gossip(&root),
             cluster: try cluster(&root),
             engine: engine.socket,
-            devices: engine.devices,
+            allowed: engine.allowed,
             overlay: try overlay(&root),
             metrics: try metrics(&root),
             log: try log(&root),

@@ -166,7 +166,8 @@ package struct Daemon: Sendable {
             tasks: TaskSettings(
                 runtimeDirectory: configuration.runtimeDirectory,
                 socket: MountedSocket(engine: engineSocket, own: ownSockets),
-                devices: NodeDevices(allowed: configuration.devices)
+                devices: NodeDevices(allowed: configuration.allowed.devices),
+                security: configuration.allowed.security
             )
         )
         settings.listen = configuration.cluster?.listen

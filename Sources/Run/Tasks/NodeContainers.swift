@@ -11,12 +11,22 @@ package struct TaskSettings: Sendable {
     /// Where containers get their secrets and configs from.
     let runtimeDirectory: String
     package let socket: MountedSocket
-    package let devices: NodeDevices
+    private let devices: NodeDevices
+    private let security: [SecurityOption]
 
-    /// Takes the three settings.
-    package init(runtimeDirectory: String, socket: MountedSocket, devices: NodeDevices) {
-        (self.runtimeDirectory, self.socket, self.devices) = (runtimeDirectory, socket, devices)
+    /// Takes the settings.
+    package init(
+        runtimeDirectory: String,
+        socket: MountedSocket,
+        devices: NodeDevices,
+        security: [SecurityOption] = []
+    ) {
+        (self.runtimeDirectory, self.socket) = (runtimeDirectory, socket)
+        (self.devices, self.security) = (devices, security)
     }
+
+    /// What tasks may have now.
+    package var access: HostAccess { HostAccess(devices: devices.offered, security: security) }
 }
 
 /// All that a running node keeps for its containers.

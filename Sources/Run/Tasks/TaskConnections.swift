@@ -24,7 +24,7 @@ struct TaskConnections: TaskHost {
 
     // MARK: The machine
 
-    var devices: [String] { own.settings.devices.offered }
+    var access: HostAccess { own.settings.access }
     var processes: Set<Int32>? { networks.processes }
 
     func connected(_ engine: EngineClient) async throws {

@@ -135,6 +135,7 @@ struct ContainerBody {
                 }
             )
         }
+        if spec.security.contains(.privileged) { host["Privileged"] = true }
         if let hasInit = spec.hasInit { host["Init"] = .bool(hasInit) }
         if spec.pidsMax > 0 { host["PidsLimit"] = .integer(spec.pidsMax) }
         if let driver = task.template.value.spec.logDriver, !driver.name.isEmpty {
@@ -170,8 +171,8 @@ struct ContainerBody {
     }
 
     private var securityOptions: [String] {
-        guard let privileges = spec.privileges else { return [] }
-        var options: [String] = []
+        var options = spec.security.filter { $0 != .privileged }.map(\.rawValue)
+        guard let privileges = spec.privileges else { return options }
         if let context = privileges.selinux {
             if context.isDisabled { options.append("label=disable") }
             let parts = [

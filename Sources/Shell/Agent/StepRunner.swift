@@ -91,12 +91,9 @@ struct StepRunner: Sendable {
 
     private func create(_ task: SwarmTask) async throws -> ContainerSight {
         let own = try ContainerBody(task, on: node)
-        // The node decides about its devices, whatever managers think.
-        if let device = own.spec.devices.first(where: {
-            !host.devices.contains($0.source)
-        }) {
-            let reason = "this node has no \(device.source), or engine.devices does not allow it"
-            throw ContainerBody.Refusal(description: reason)
+        // The node decides what it allows, whatever managers think.
+        if let refusal = HostAccess(for: own.spec).refusal(by: host.access) {
+            throw ContainerBody.Refusal(description: "this node \(refusal)")
         }
         let (files, networks) = (try await host.place(task), host.engineNetworks(task))
         let mode = host.isOnHost(task) ? "host" : "none"

@@ -6,8 +6,8 @@ package import SwarmCore
 /// Every function may be called again for a task for which it succeeded, also by the next run of the
 /// daemon, and must then complete or leave what is there. An error is retried.
 package protocol TaskHost: Sendable {
-    /// The devices that tasks may have.
-    var devices: [String] { get }
+    /// The devices and security options that tasks may have.
+    var access: HostAccess { get }
     /// The ids of the machine's processes; nil if they are not known.
     var processes: Set<Int32>? { get }
     /// The agent fills it before it lets a task be announced.

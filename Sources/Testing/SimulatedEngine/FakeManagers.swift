@@ -60,7 +60,7 @@ package final class FakeManagers: Sendable {
     /// Notes the agent's calls.
     private struct Host: TaskHost {
         let managers: FakeManagers
-        let devices: [String] = []
+        let access = HostAccess()
         let processes: Set<Int32>? = nil
         let exposedPorts = ExposedPorts()
 

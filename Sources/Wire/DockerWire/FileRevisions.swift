@@ -106,7 +106,10 @@ extension ClusterState {
             }
         }
         let build = spec.container?.showsBuild == false ? [ServiceLabel.build] : []
-        for label in [ServiceLabel.taskDevices, ServiceLabel.taskPorts, ServiceLabel.variants]
+        for label in [
+            ServiceLabel.taskDevices, ServiceLabel.taskPorts, ServiceLabel.taskSecurity,
+            ServiceLabel.variants,
+        ]
             + build
         {
             guard var container = spec.container, container.labels[label] != nil else { continue }

@@ -4,7 +4,7 @@ import SwarmCore
 extension SpecReview {
     private static let serviceLabels = [
         ServiceLabel.schedule, ServiceLabel.zone, ServiceLabel.after, ServiceLabel.devices,
-        ServiceLabel.volumes, ServiceLabel.image,
+        ServiceLabel.volumes, ServiceLabel.image, ServiceLabel.security,
         ContainerLabel.socket, "waggle.rebalance", "waggle.strategy",
     ]
     private static let containerLabels = [ServiceLabel.devices, ContainerLabel.socket]
@@ -22,6 +22,7 @@ extension SpecReview {
         container.labels.removeQuotes()
         container.labels[ServiceLabel.taskDevices] = spec.annotations.labels[ServiceLabel.devices]
         container.labels[ServiceLabel.taskPorts] = try namedPorts(of: spec.annotations)
+        container.labels[ServiceLabel.taskSecurity] = try security(of: spec.annotations)
         spec.task.runtime = .container(container)
         guard let list = container.deviceList else { return }
         if DeviceMapping.all(in: list) == nil {
@@ -32,6 +33,21 @@ extension SpecReview {
             )
         }
         try checkVersions(of: possibleLeaders, for: ServiceLabel.devices)
+    }
+
+    /// The value of the hidden label; nil without security options.
+    private func security(of annotations: Annotations) throws(DockerFault) -> String? {
+        guard let text = annotations.labels[ServiceLabel.security] else { return nil }
+        guard let options = SecurityOption.all(in: text) else {
+            let known = SecurityOption.allCases.map(\.rawValue).joined(separator: ", ")
+            throw Self.invalid(
+                ServiceLabel.security,
+                "it is not a list of some of \(known)",
+                example: "no-new-privileges"
+            )
+        }
+        try checkVersions(of: possibleLeaders, for: ServiceLabel.security, since: .projects)
+        return SecurityOption.text(of: options)
     }
 
     /// The value of the hidden label; nil without named ports.
@@ -62,10 +78,14 @@ extension SpecReview {
     }
 
     /// Refuses a label while one of the nodes that have to obey it is older.
-    func checkVersions(of nodes: [Node], for label: String) throws(DockerFault) {
+    func checkVersions(
+        of nodes: [Node],
+        for label: String,
+        since level: NodeLevel = .labels
+    ) throws(DockerFault) {
         guard
             let older = nodes.first(where: {
-                $0.id != node.id && $0.description != nil && $0.level < .labels
+                $0.id != node.id && $0.description != nil && $0.level < level
             })
         else { return }
         throw DockerFault(
@@ -199,7 +219,7 @@ extension SpecReview {
         let own = spec.annotations.labels
         let hidden = [
             ServiceLabel.zoneRule, ServiceLabel.zoneChanges, ServiceLabel.taskDevices,
-            ServiceLabel.build, ServiceLabel.taskPorts,
+            ServiceLabel.build, ServiceLabel.taskPorts, ServiceLabel.taskSecurity,
         ]
         let misplaced = (spec.task.container?.labels ?? Labels()).unknown(
             besides: Self.containerLabels + hidden

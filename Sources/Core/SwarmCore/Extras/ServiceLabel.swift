@@ -11,6 +11,10 @@ package enum ServiceLabel {
     package static let taskPorts = "waggle.service.ports"
     package static let devices = "waggle.devices"
 
+    /// A list of `SecurityOption`.
+    package static let security = "waggle.security"
+    /// Its hidden copy among the container's labels.
+    package static let taskSecurity = "waggle.service.security"
     package static let volumes = "waggle.volumes"
     /// `local` or `pull`.
     package static let image = "waggle.image"
@@ -29,6 +33,7 @@ package enum ServiceLabel {
 extension TaskTemplate {
     /// The lowest level of a node that obeys the labels.
     var labelLevel: NodeLevel {
+        if spec.container?.labels[ServiceLabel.taskSecurity] != nil { return .projects }
         if spec.container?.build != nil { return .images }
         let isLimited = serviceAnnotations.labels.entries.contains {
             $0.key.hasPrefix(ServiceLabel.publishPrefix)
@@ -40,6 +45,9 @@ extension TaskTemplate {
 extension ClusterState {
     /// The lowest level of a manager that may lead this swarm.
     var managerLevel: NodeLevel {
+        if allServices.contains(where: { $0.template.value.labelLevel == .projects }) {
+            return .projects
+        }
         let hasBuilds = allServices.contains { service in
             [service.spec, service.previousSpec].contains { $0?.task.container?.build != nil }
         }

@@ -17,6 +17,7 @@ package enum InternalLabel: String, CaseIterable, Sendable {
     case architectures = "waggle.architectures"
     case lostImages = "waggle.images.lost"
     case devices = "waggle.devices"
+    case security = "waggle.security"
 
     /// The state of one local build; its short digest follows.
     static let buildPrefix = "waggle.build."

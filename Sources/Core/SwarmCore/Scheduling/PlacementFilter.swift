@@ -23,7 +23,8 @@ enum PlacementFilter: UInt8, Sendable, CaseIterable {
         case .platform: return "unsupported platform on \(nodes)"
         case .ports: return "host-mode port already in use on \(nodes)"
         case .replicas: return "max replicas per node reached on \(nodes)"
-        case .features: return "a device, encryption or a newer Waggle is missing on \(nodes)"
+        case .features:
+            return "a permission, a device, encryption or a newer Waggle is missing on \(nodes)"
         case .kernel: return "the kernel or nft lacks a feature on \(nodes)"
         }
     }
@@ -82,10 +83,8 @@ struct NodeFilter: Sendable {
     private func missingFeature(on node: Node) -> String? {
         if needs.level == .first { return nil }
         if node.level < needs.level { return "its Waggle is too old for this service; upgrade it" }
-        if let device = needs.devices.first(where: {
-            node.description?.devices.contains($0) != true
-        }) {
-            return "it has no \(device), or its engine.devices does not allow it"
+        if let refusal = needs.access.refusal(by: node.description?.access ?? HostAccess()) {
+            return "it \(refusal)"
         }
         guard needs.isEncrypted, node.description?.wireGuard == nil else { return nil }
         return "it cannot encrypt: \(node.description?.wireGuardProblem ?? "it has no key yet")"

@@ -23,7 +23,7 @@ struct PlacementNeeds: Hashable, Sendable {
     var isEncrypted = false
     var isOnOverlay = false
     var isOnMesh = false
-    var devices: [String] = []
+    var access = HostAccess()
     var image: Image?
     var constraints: [String] = []
     var platforms: [Platform] = []
@@ -52,7 +52,7 @@ struct PlacementNeeds: Hashable, Sendable {
         if !template.value.endpoint.ports.isEmpty { ports = template.value.endpoint.hostPorts }
         plugins = Self.plugins(template, in: state)
         level = template.value.labelLevel
-        devices = template.value.spec.container?.devices.map(\.source) ?? []
+        if let container = template.value.spec.container { access = HostAccess(for: container) }
         if level >= .images, let container = template.value.spec.container {
             image =
                 container.build == nil

@@ -56,7 +56,7 @@ final class MemberNetworks: Sendable {
         description.publishedAddresses = published.withLock { $0 }
         description.zone = environment.external.value.map { ("\($0.zone)", $0.listen?.port ?? 53) }
         description.zoneAddress = environment.external.value?.listen?.address
-        description.devices = environment.settings.tasks.devices.offered
+        environment.settings.tasks.access.describe(&description)
         description.brokenPaths = Set(paths.broken.keys.map(\.node)).sorted().map { "\($0)" }
     }
 
