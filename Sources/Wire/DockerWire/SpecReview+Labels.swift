@@ -166,7 +166,11 @@ extension SpecReview {
             let why = "the service would wait for itself (\(cycle.joined(separator: " after ")))"
             throw Self.invalid(ServiceLabel.after, why, example: "db,migrate")
         }
-        try checkVersions(of: possibleLeaders, for: ServiceLabel.after)
+        try checkVersions(
+            of: possibleLeaders,
+            for: ServiceLabel.after,
+            since: annotations.orderLevel
+        )
     }
 
     /// A label that is meant to close a port must never be ignored.

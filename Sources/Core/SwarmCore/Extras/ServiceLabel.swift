@@ -45,9 +45,10 @@ extension TaskTemplate {
 extension ClusterState {
     /// The lowest level of a manager that may lead this swarm.
     var managerLevel: NodeLevel {
-        if allServices.contains(where: { $0.template.value.labelLevel == .projects }) {
-            return .projects
+        let hasProjects = allServices.contains {
+            max($0.template.value.labelLevel, $0.spec.annotations.orderLevel) == .projects
         }
+        if hasProjects { return .projects }
         let hasBuilds = allServices.contains { service in
             [service.spec, service.previousSpec].contains { $0?.task.container?.build != nil }
         }

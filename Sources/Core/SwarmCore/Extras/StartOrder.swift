@@ -1,10 +1,24 @@
 /// The services that a service waits for, by its label `waggle.after`.
 extension Annotations {
+    /// After a name: that service only has to have started.
+    package static let startedSuffix = ":started"
+
     /// Their full names: a name is that of a service in the same stack, unless it begins with `/`.
-    package var dependencies: [String] {
-        (labels[ServiceLabel.after] ?? "").split { $0 == "," || $0.isWhitespace }.map { name in
-            name.first == "/"
+    package var dependencies: [String] { conditions.map(\.name) }
+
+    /// The lowest level of a manager that reads the label.
+    package var orderLevel: NodeLevel {
+        conditions.contains(where: \.isStartEnough) ? .projects : .labels
+    }
+
+    fileprivate var conditions: [(name: String, isStartEnough: Bool)] {
+        (labels[ServiceLabel.after] ?? "").split { $0 == "," || $0.isWhitespace }.map { word in
+            let isStartEnough = word.hasSuffix(Self.startedSuffix)
+            let name = word.dropLast(isStartEnough ? Self.startedSuffix.count : 0)
+            let full =
+                name.first == "/"
                 ? String(name.dropFirst()) : stack == "" ? String(name) : "\(stack)_\(name)"
+            return (full, isStartEnough)
         }
     }
 }
@@ -12,10 +26,11 @@ extension Annotations {
 extension ClusterState {
     /// What the service's new tasks wait for; nil if they may start.
     package func obstacle(to service: Service) -> String? {
-        service.spec.annotations.dependencies.lazy.compactMap { name -> String? in
+        service.spec.annotations.conditions.lazy.compactMap { name, isStartEnough -> String? in
             guard let other = self.service(named: name) else {
                 return "waiting for \(name) to be created"
             }
+            if isStartEnough { return hasStarted(other) ? nil : "waiting for \(name) to start" }
             if other.spec.mode?.isJob == true {
                 return isComplete(other) ? nil : "waiting for the job \(name) to complete"
             }
@@ -48,6 +63,16 @@ extension ClusterState {
             last = max(last, other.value.meta.updatedAt)
         }
         return start.endOfDeploy(after: last)
+    }
+
+    /// Whether a container of the current spec has started; it may be unhealthy, or have exited.
+    private func hasStarted(_ service: Service) -> Bool {
+        sharedTasks(of: service.id).contains { row in
+            let task = row.value
+            let hasProcess = task.status.container?.pid ?? 0 != 0
+            return (hasProcess || task.hasRun || [.complete, .failed].contains(task.observed))
+                && service.keeps(task.template)
+        }
     }
 
     private func isComplete(_ job: Service) -> Bool {
