@@ -258,7 +258,7 @@ extension Labels {
             let isMeant =
                 key.hasPrefix("waggle.") || known.contains(key.lowercased())
                 || key.count < 32 && Spelling.nearest(to: key, among: known) != nil
-            return isMeant && !known.contains(key)
+            return isMeant && !known.contains(key) && !key.hasPrefix(ServiceLabel.projectPrefix)
         }
     }
 }

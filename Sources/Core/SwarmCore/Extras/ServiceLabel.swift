@@ -15,6 +15,8 @@ package enum ServiceLabel {
     package static let security = "waggle.security"
     /// Its hidden copy among the container's labels.
     package static let taskSecurity = "waggle.service.security"
+    /// What `waggle deploy` remembers of a project begins with this.
+    package static let projectPrefix = "waggle.project."
     package static let volumes = "waggle.volumes"
     /// `local` or `pull`.
     package static let image = "waggle.image"

@@ -96,6 +96,12 @@ struct SwarmRoutes: Sendable {
         case ("zone", "GET"):
             let zone = swarm.zone
             return .json(try zone.explanation(of: parameter("name"), type: parameter("type")))
+        case ("rollouts", "GET"):
+            return .json(
+                try await ServiceRoutes(swarm: swarm).rollouts(ofStack: parameter("stack"))
+            )
+        case ("origin", "GET"):
+            return .json(try await ServiceRoutes(swarm: swarm).origin(ofImage: parameter("image")))
         case ("jobs", "GET"): return .json(try await ServiceRoutes(swarm: swarm).jobs())
         case ("jobs/run", "POST"):
             try await ServiceRoutes(swarm: swarm).run(job: parameter("name"))
@@ -122,7 +128,8 @@ struct SwarmRoutes: Sendable {
         case ("rebalance", "POST"):
             return .json(try await ServiceRoutes(swarm: swarm).rebalance(parameter("service")))
         case ("backup", _), ("jobs", _), ("doctor", _), ("overview", _), ("resolver", _),
-            ("volumes", _), ("problems", _), ("zone", _), ("export", _), ("departure", _):
+            ("volumes", _), ("problems", _), ("zone", _), ("export", _), ("departure", _),
+            ("rollouts", _), ("origin", _):
             return RouteError.method(request.method, allowed: ["GET", "HEAD"]).response
         case ("restore", _), ("reconnect", _), ("jobs/run", _), ("rebalance", _),
             ("volumes/move", _), ("volumes/accept", _), ("volumes/unpin", _), ("query", _):

@@ -228,6 +228,9 @@ package final class SwarmManager: Sendable {
     package var state: ClusterState { board.value.state }
     package var isLeading: Bool { board.value.isLeading }
 
+    /// The swarm's time, which the state's times are in.
+    package var time: Timestamp { leadership.time }
+
     package var shortfalls: [Shortfall] {
         let known = board.value
         return known.leader == nil ? [] : known.state.shortfalls(at: leadership.time)

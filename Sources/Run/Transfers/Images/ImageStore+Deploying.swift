@@ -39,6 +39,12 @@ extension ImageStore {
         }
     }
 
+    /// Whether the manager's image of this name is known to be in its registry.
+    package func isFromRegistry(_ name: ImageName, _ engine: EngineClient) async throws -> Bool {
+        guard let image = try await engine.image(name.tagged) else { return false }
+        return [.registry, .traced].contains(try await origin(of: image, as: name, engine))
+    }
+
     private func read(
         _ question: ImageQuestion,
         _ engine: EngineClient

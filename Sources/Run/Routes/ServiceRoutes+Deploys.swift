@@ -1,0 +1,44 @@
+import Agent
+import Base
+import DockerWire
+package import JSONWire
+import NodeRuntime
+import SwarmCore
+import Transfers
+
+/// What `waggle deploy` asks of a manager beyond Docker's API.
+extension ServiceRoutes {
+    /// The progress of each service of a stack.
+    package func rollouts(ofStack stack: String) async throws -> JSONValue {
+        let (state, node) = (try await state(isWriting: false), await swarm.node())
+        guard node.hasLeader, let time = swarm.manager?.time else { throw DockerFault.noLeader }
+        let health = SwarmHealth(state, hasLeader: true)
+        return .array(
+            state.rollouts(ofStack: stack, at: time).map { service, rollout in
+                let closed = node.id.flatMap { health.byNode[$0] }?.first {
+                    $0.problem.kind == .port && $0.services.contains(service.name)
+                }
+                let failure = rollout.phase == .running ? closed?.problem.text : nil
+                return [
+                    "name": .string(service.name),
+                    "phase": .string((failure == nil ? rollout.phase : .failed).rawValue),
+                    "detail": .string(failure ?? rollout.detail),
+                    "startingSeconds": .integer(rollout.startingSeconds),
+                    "hasEnded": .bool(rollout.hasEnded), "nodes": .strings(rollout.nodes),
+                    "problems": .strings(health.byService[service.name] ?? []),
+                ]
+            }
+        )
+    }
+
+    /// Whether other nodes can pull this manager's image of a name.
+    package func origin(ofImage name: String) async throws -> JSONValue {
+        try await swarm.node().checkManager()
+        guard let parts = swarm.parts, let engine = parts.agent?.engine else {
+            throw DockerFault(503, "this manager's engine does not answer; see 'waggle status'")
+        }
+        return [
+            "fromRegistry": .bool(try await parts.images.isFromRegistry(ImageName(name), engine))
+        ]
+    }
+}

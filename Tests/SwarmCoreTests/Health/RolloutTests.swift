@@ -1,0 +1,69 @@
+import SwarmCore
+import Testing
+
+@Suite("The progress of a deploy")
+final class RolloutTests {
+    private var cluster: LedCluster
+
+    init() throws { cluster = try LedCluster.withMarks() }
+
+    private func create(
+        _ name: String,
+        _ image: String,
+        _ change: (inout ServiceSpec) -> Void = { _ in }
+    ) throws -> ServiceID {
+        try cluster.makeService(name) { spec in
+            (spec.mode, spec.task.restart) = (.replicated(replicas: 2), RestartPolicy())
+            spec.task.restart?.condition = .onFailure
+            spec.editContainer { $0.image = image }
+            change(&spec)
+        }
+    }
+
+    /// The first phase of `web` at which a deploy would end.
+    private func end() throws -> (phase: Rollout.Phase, seconds: Int) {
+        for second in 0..<300 {
+            let all = cluster.state.rollouts(ofStack: "", at: cluster.time)
+            let phase = try #require(all.first { $0.service.name == "web" }).rollout.phase
+            if phase != .waiting { return (phase, second) }
+            try cluster.pass(seconds: 1)
+        }
+        return (.waiting, 300)
+    }
+
+    private static let ends: [String: Rollout.Phase] = [
+        "app:1": .running, "app:late-90": .running, "app:slow-90": .running,
+        "app:exit-1": .completed,
+        "app:crash-0": .failed, "app:crash-3": .failed, "app:reject": .failed,
+    ]
+
+    @Test(
+        "it ends by the new tasks, whatever the old ones did",
+        arguments: ends.keys.sorted(),
+        ["app:2", "app:crash-1", "app:exit-2"]
+    )
+    func updates(image: String, earlier: String) throws {
+        let id = try create("web", earlier) { spec in
+            spec.update = UpdateConfig()
+            spec.update?.failureAction = .proceed
+        }
+        try cluster.pass(seconds: 100)
+        try cluster.update(id) { $0.editContainer { $0.image = image } }
+        let phase = try end().phase
+        #expect(
+            phase == Self.ends[image],
+            "\(cluster.state.tasks(of: id).map { ($0.slot, $0.desired, $0.observed) })"
+        )
+    }
+
+    @Test(
+        "a service that waits for a start follows one that exits or fails",
+        arguments: ["app:exit-0", "app:crash-0", "app:slow-40"]
+    )
+    func order(image: String) throws {
+        _ = try create("db", image)
+        _ = try create("web", "app:1") { $0.annotations.labels[ServiceLabel.after] = "db:started" }
+        let end = try end()
+        #expect(end.phase == .running && (end.seconds > 40) == (image == "app:slow-40"))
+    }
+}
