@@ -55,7 +55,9 @@ let computing: [SwiftSetting] =
     extras.contains("optimised") ? [.unsafeFlags(["-O", "-assert-config", "Debug"])] : []
 
 /// The modules of Core and Wire that no simulator runs; their tests are quick without optimisation.
-let unsimulated: Set = ["DNSWire", "DockerWire", "JSONWire", "Names", "Overlay", "SwarmKitWire"]
+let unsimulated: Set = [
+    "ComposeWire", "DNSWire", "DockerWire", "JSONWire", "Names", "Overlay", "SwarmKitWire",
+]
 
 func core(_ name: String, _ uses: [Target.Dependency] = []) -> Target {
     .target(
@@ -171,6 +173,7 @@ let package = Package(
         wire("ClusterWire", ["Base", "Raft", "SwarmCore"]),
         wire("JSONWire", ["Base"]),
         wire("SwarmKitWire", ["JSONWire"]),
+        wire("ComposeWire", ["Base", "JSONWire", "SwarmCore"]),
         wire("DockerWire", ["Base", "JSONWire", "Node", "Overlay", "SwarmCore"]),
 
         // System: system calls and C. The only room with `unsafe`.
@@ -299,7 +302,7 @@ let package = Package(
                 "Base", "DNSWire", "LinuxSystem", "LDNS", "HTTPAPI", "JSONWire", "Daemon", "Names",
                 "Simulation", "Journal", "JournalWire", "OpenSSL", "RaftNode", "Configuration",
                 "HTTPClient", "NodeStore", "ClusterPort", "DataPlane", "DockerWire", "Manager",
-                "Raft",
+                "Raft", "ComposeWire",
                 "Node", "Sodium", "SwarmCore", "SwarmKitWire", "Waiting", arguments, nioCore,
                 nioPosix,
                 unixSignals,
@@ -365,6 +368,7 @@ let package = Package(
 package.targets += [
     tests("Base", .unit, ["Base"]),
     tests("ClusterWire", .unit, ["Base", "ClusterWire", "Raft", "SwarmCore"]),
+    tests("ComposeWire", .unit, ["Base", "ComposeWire", "JSONWire"]),
     tests("DNSWire", .unit, ["Base", "DNSWire", "LDNS"]),
     tests(
         "DockerWire",

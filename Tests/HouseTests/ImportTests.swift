@@ -18,7 +18,7 @@ struct ImportTests {
         let core: Set = ["Base", "Raft", "SwarmCore", "Gossip", "Names", "Node", "Overlay"]
         let wire: Set = [
             "DNSWire", "GossipWire", "RaftWire", "ClusterWire", "DockerWire", "JournalWire",
-            "JSONWire", "SwarmKitWire",
+            "JSONWire", "SwarmKitWire", "ComposeWire",
         ]
         let system: Set = [
             "CLinux", "CLDNS", "COpenSSL", "HTTPClient", "LinuxSystem", "Journal", "LDNS",

@@ -22,6 +22,7 @@ enum Rooms {
         "JSONWire": [],
         "JournalWire": [],
         "SwarmKitWire": ["JSONWire"],
+        "ComposeWire": ["JSONWire", "SwarmCore"],
         // System
         "LinuxSystem": ["CLinux"],
         "Gate": ["LinuxSystem"],

@@ -1,0 +1,49 @@
+package import JSONWire
+import SwarmCore
+
+/// A service that the swarm has already.
+package struct DeployedService: Sendable {
+    static let nodeLabel = ServiceLabel.projectPrefix + "node"
+    static let folderLabel = ServiceLabel.projectPrefix + "folder"
+    /// The id that its image had on the manager.
+    static let imageLabel = ServiceLabel.projectPrefix + "image"
+    /// Among the container's labels: it changes with the services whose updates restart this one.
+    static let dependenciesLabel = ServiceLabel.projectPrefix + "dependencies"
+    static let stackLabel = "com.docker.stack.namespace"
+
+    private let spec: JSONValue
+
+    /// Takes the service as Docker's API describes it.
+    package init(_ json: JSONValue) { spec = json["Spec"] ?? [:] }
+
+    package var name: String { spec["Name"].text }
+    package var stack: String? { label(Self.stackLabel) }
+
+    func runs(_ image: JSONValue, named name: String) -> Bool {
+        hasImage(named: name) && label(Self.imageLabel) == image["Id"].text
+    }
+
+    func hasImage(named name: String) -> Bool {
+        let (own, other) = (ImageName(container["Image"].text), ImageName(name))
+        return label(Self.imageLabel) != nil && own.key == other.key
+            && own.digest == other.digest ?? own.digest
+    }
+
+    func label(_ key: String) -> String? { spec["Labels"]?[key]?.stringValue }
+    var container: JSONValue { spec["TaskTemplate"]?["ContainerSpec"] ?? [:] }
+    var constraints: [JSONValue] { (spec["TaskTemplate"]?["Placement"]?["Constraints"]).elements }
+
+    /// As a stack file writes it.
+    var mode: String {
+        let modes = [
+            "Global": "global", "ReplicatedJob": "replicated-job", "GlobalJob": "global-job",
+        ]
+        return spec["Mode"].members.first.flatMap { modes[$0.key] } ?? "replicated"
+    }
+
+    func mounts(_ type: String) -> [(source: String, target: String)] {
+        container["Mounts"].elements.filter { $0["Type"].text == type }.map {
+            ($0["Source"].text, $0["Target"].text)
+        }
+    }
+}

@@ -1,0 +1,118 @@
+import JSONWire
+
+/// The project's networks become overlay networks.
+extension ProjectMapping {
+    func mapNetwork(_ key: String, _ keys: Keys) {
+        let isExternal = keys["external"].isSet
+        let name = isExternal ? keys["name"].text : keys["name"].text.asSwarmName
+        let named = around.networks.filter { $0["Name"].text == name }
+        let existing = named.first { $0["Scope"] == "swarm" }
+        var network = settings(keys)
+        if isExternal, existing == .none {
+            let create = "'docker network create -d overlay --attachable \(name)'"
+            keys.tell(
+                .obstacle,
+                "external",
+                named.isEmpty
+                    ? "the swarm has no network \(name); run \(create)"
+                    : "\(name) is a network of this node alone; remove it, and run \(create)"
+            )
+        } else if let fault = name.nameFault {
+            keys.tell(.refusal, "name", fault)
+        } else if existing == .none, !named.isEmpty, composeContainers.isEmpty {
+            keys.tell(
+                .obstacle,
+                "name",
+                "this node has a network \(name) of its own; run 'docker network rm \(name)'"
+            )
+        }
+        if stack["networks"].members.contains(where: { $0.value["name"].text == name }) {
+            keys.tell(
+                .refusal,
+                "name",
+                "another network of the project is named \(name) too; rename one"
+            )
+        }
+        if let existing, !isExternal { compare(network, with: existing, keys) }
+        if (existing?["Internal"] ?? network["internal"]).isSet { internalNetworks.insert(key) }
+        // As in Compose, projects that name the same network share it.
+        let isShared =
+            existing.map { $0["Labels"]?[DeployedService.stackLabel] != .string(project.name) }
+            ?? false
+        if isExternal || isShared { network = ["external": true] }
+        network["name"] = .string(name)
+        stack.set(["networks", key], to: network)
+    }
+
+    private func settings(_ keys: Keys) -> JSONValue {
+        var network = keys.copy("internal", "labels")
+        network["driver"] = "overlay"
+        keys.accept("enable_ipv4", as: true)
+        keys.accept("enable_ipv6", as: false)
+        keys.drop(
+            "attachable",
+            because:
+                "otherwise 'docker compose up' could start a second container on a volume in use"
+        )
+        switch keys["driver"].text {
+        case "overlay": network["driver_opts"] = keys["driver_opts"]
+        case "", "bridge":
+            let (options, prefix) = (keys.object("driver_opts"), "com.docker.network.")
+            options.accept(prefix + "bridge.enable_icc", as: "true")
+            options.accept(prefix + "bridge.enable_ip_masquerade", as: "true")
+            options.accept(prefix + "enable_ipv6", as: "false")
+            options.drop(
+                prefix + "bridge.name",
+                because: "an overlay network has no interface on the host"
+            )
+            options.drop(prefix + "driver.mtu", because: "the MTU follows the node's interface")
+            if let value = options["encrypted"] { network["driver_opts"] = ["encrypted": value] }
+        case let other:
+            keys.skip("driver_opts")
+            keys.tell(
+                .refusal,
+                "driver",
+                "\(other) needs settings on each node; create the network with --scope swarm, and make it external"
+            )
+        }
+        let ipam = keys.object("ipam")
+        ipam.accept("driver", as: "default")
+        for pool in ipam.list("config") {
+            pool.drop(
+                "gateway",
+                "ip_range",
+                because: "the swarm chooses the addresses within the subnet"
+            )
+            if pool["subnet"].text.contains(":") {
+                pool.tell(.refusal, "subnet", "overlay networks have only IPv4; remove it")
+            }
+            network.add(pool.copy("subnet"), to: ["ipam", "config"])
+        }
+        return network
+    }
+
+    /// `docker stack deploy` leaves a network that exists as it is, and does not say so.
+    private func compare(_ network: JSONValue, with existing: JSONValue, _ keys: Keys) {
+        let subnets = (existing["IPAM"]?["Config"]).elements.map { $0["Subnet"] }
+        let checks = [
+            ("internal", network["internal"].isSet == existing["Internal"].isSet),
+            (
+                "ipam",
+                (network["ipam"]?["config"]).elements.allSatisfy { subnets.contains($0["subnet"]) }
+            ),
+            (
+                "driver_opts",
+                network["driver_opts"].members.allSatisfy {
+                    existing["Options"]?[$0.key] == $0.value
+                }
+            ),
+        ]
+        for (key, isEqual) in checks where !isEqual {
+            keys.tell(
+                .obstacle,
+                key,
+                "\(existing["Name"].text) exists with another setting, and cannot change; rename it, or run 'docker stack rm \(project.name)', which keeps the volumes"
+            )
+        }
+    }
+}

@@ -1,0 +1,91 @@
+import JSONWire
+
+/// A service's networks and names.
+extension ServiceMapping {
+    /// Empty for the project's networks.
+    var networkMode: String {
+        let mode = keys.json["network_mode"].text
+        return mode == "default" ? "bridge" : mode
+    }
+
+    /// The names at which others reach it.
+    var ownNames: [String] {
+        [name] + json["networks"].members.flatMap { $0.value["aliases"].texts }
+    }
+
+    func mapNetworks() {
+        keys.drop("domainname", because: "put the whole name into hostname")
+        json["hostname"] = keys["hostname"]?.mappingTexts(\.asTemplate)
+        let hosts = keys["extra_hosts"]
+        for host in hosts.texts + hosts.members.map({ "\($0.key)=\(Optional($0.value).text)" }) {
+            json.add(.string(host.replacingText("=", by: ":")), to: ["extra_hosts"])
+            if host.hasSuffix("host-gateway") { tie("it reaches this machine by host-gateway") }
+        }
+        let container = keys["container_name"]?.stringValue
+        let numbered = ["\(shared.project.name)-\(name)-1"]
+        let aliases =
+            (name == name.asSwarmName ? [] : [name])
+            + (container.map { [$0] } ?? numbered.filter { $0.count < 64 })
+        for (network, options) in keys.named("networks") {
+            options.drop(
+                "priority",
+                "gw_priority",
+                because: "tasks leave by their node's gateway bridge"
+            )
+            json.set(["networks", network], to: [:])
+            for alias in options["aliases"].texts + aliases { add(alias: alias, on: network) }
+        }
+        mapNetworkMode()
+    }
+
+    private func add(alias: String, on network: String) {
+        if alias != name.asSwarmName {
+            json.add(.string(alias), to: ["networks", network, "aliases"])
+        }
+    }
+
+    private func mapNetworkMode() {
+        keys.skip("network_mode")
+        var (key, network): (String, JSONValue) = (
+            "engine-\(networkMode)", ["name": .string(networkMode), "external": true]
+        )
+        switch networkMode {
+        case "": return
+        case "host", "bridge": tie("it is on the network \(networkMode)")
+        case "none":
+            (key, network) = ("\(name.asSwarmName)-none", ["internal": true])
+            shared.internalNetworks.insert(key)
+            keys.tell(.note, "network_mode", "it gets an internal network of its own")
+        default:
+            return keys.tell(
+                .refusal,
+                "network_mode",
+                "a task cannot use \(networkMode); put the services on one network, or run them with 'docker compose'"
+            )
+        }
+        shared.stack.set(["networks", key], to: network)
+        json["networks"] = [key: [:]]
+    }
+
+    /// A link's name becomes an alias of the other service.
+    func mapLinks(among all: [ServiceMapping]) {
+        for link in keys["links"].texts {
+            let names = link.split(separator: ":").map { String($0) }
+            guard let alias = names.last, let target = all.first(where: { $0.name == names.first })
+            else { continue }
+            if networkMode != ""
+                || all.contains(where: { $0 !== target && $0.ownNames.contains(alias) })
+            {
+                keys.tell(
+                    .refusal,
+                    "links",
+                    "\(alias) cannot be a name of \(target.name) alone; put both on one network, and use the service's name"
+                )
+            }
+            for network in json["networks"].members
+            where target.json["networks"]?[network.key] != .none {
+                target.add(alias: alias, on: network.key)
+            }
+        }
+    }
+}

@@ -1,0 +1,97 @@
+import JSONWire
+import SwarmCore
+
+/// Builds one service of a stack.
+final class ServiceMapping {
+    let name: String
+    let keys: Keys
+    let deploy: Keys
+    let shared: ProjectMapping
+    let old: DeployedService?
+    let replicas: Int
+    var json: JSONValue
+    var summary: Stack.Service
+    /// The named volumes that are on one node.
+    var localVolumes: [String] = []
+    var hasDockerSocket = false
+    /// It changes when the container does.
+    private(set) var fingerprint = ""
+
+    var around: Surroundings { shared.around }
+    var fullName: String { shared.project.swarmName(of: name) }
+
+    init(_ name: String, _ keys: Keys, in shared: ProjectMapping) {
+        (self.name, self.keys, self.shared) = (name, keys, shared)
+        (deploy, summary) = (keys.object("deploy"), Stack.Service(name: name))
+        old = shared.around.services.first { $0.name == shared.project.swarmName(of: name) }
+        replicas = [keys["scale"], deploy["replicas"]].compactMap { $0?.intValue }.first ?? 1
+        json = keys.copy(
+            "command",
+            "entrypoint",
+            "user",
+            "working_dir",
+            "labels",
+            "init",
+            "read_only",
+            "tty",
+            "stdin_open",
+            "stop_signal",
+            "stop_grace_period",
+            "cap_add",
+            "cap_drop",
+            "sysctls",
+            "oom_score_adj",
+            "dns",
+            "dns_search"
+        )
+        json["environment"] = keys["environment"]?.mappingTexts(\.asTemplate)
+        if keys["logging"].isSet { mapLogging() }
+        json["deploy"] = deploy.copy("labels", "endpoint_mode")
+        keys.skip("profiles", "attach", "develop", "expose", "env_file", "label_file")
+        if let fault = fullName.nameFault { keys.tell(.refusal, "", fault) }
+        if let old, old.stack != shared.project.name {
+            keys.tell(
+                .obstacle,
+                "",
+                "\(fullName) is a service outside this project; remove it, or choose another name with -p"
+            )
+        }
+        mapImage()
+        mapMounts()
+        mapNetworks()
+        mapPorts()
+        mapHealthCheck()
+        mapLimits()
+        mapSecurity()
+        mapLifetime()
+        var container = json
+        container["deploy"] = json["deploy"]?["resources"]
+        // The id of a build may change although nothing in it has.
+        container["image"] =
+            label(DeployedService.imageLabel).map { .string($0) } ?? image?["RootFS"]
+        fingerprint = "\(container)".fingerprint
+        set(label: DeployedService.nodeLabel, to: around.node)
+        set(label: DeployedService.folderLabel, to: around.folder)
+    }
+
+    /// A task's log options count only together with a driver.
+    private func mapLogging() {
+        var logging = keys.object("logging").copy("driver", "options")
+        logging["driver"] = logging["driver"] ?? .string(around.engine.logDriver)
+        json["logging"] = logging
+    }
+
+    /// Keeps the service on this node; the first reason is shown.
+    func tie(_ reason: String) { summary.tie = summary.tie ?? reason }
+
+    func label(_ key: String) -> String? { json["deploy"]?["labels"]?[key]?.stringValue }
+
+    func set(label key: String, to value: String?) {
+        json.set(["deploy", "labels", key], to: value.map { .string($0) })
+    }
+
+    /// Adds to a list that the user's own label may have begun.
+    func extend(label key: String, by value: String) {
+        set(label: key, to: label(key).map { "\($0),\(value)" } ?? value)
+    }
+}

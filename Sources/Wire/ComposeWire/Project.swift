@@ -1,0 +1,64 @@
+package import JSONWire
+
+/// A project as `docker compose config --format json` prints it.
+package struct Project: Sendable {
+    let json: JSONValue
+
+    /// Undoes the doubling of `$`, by which Compose makes its output a valid input.
+    package init(_ printed: JSONValue) {
+        json = printed.mappingTexts(withKeys: true) { $0.replacingText("$$", by: "$") }
+    }
+
+    /// It is the stack's name too.
+    package var name: String { json["name"].text }
+    var services: [JSONMember] { json["services"].members }
+
+    /// The name of one of its services in the swarm.
+    package func swarmName(of service: String) -> String { "\(name)_\(service.asSwarmName)" }
+
+    func image(of service: JSONMember) -> String {
+        service.value["image"]?.stringValue ?? "\(name)-\(service.key)".lowercased()
+    }
+
+    // MARK: What `Surroundings` has to know
+
+    /// The names of all services' images.
+    package var images: [String] { Set(services.map(image)).sorted() }
+
+    /// The paths of this machine that it uses.
+    package var paths: [String] {
+        let binds = services.flatMap { $0.value["volumes"].elements }.filter {
+            $0["type"] == "bind"
+        }
+        let all =
+            binds.map { $0["source"].text } + files.map { $0["file"].text }
+            + services.compactMap { Self.dockerfile(of: $0.value["build"]) }
+        return Set(all).sorted().filter { $0 != "" }
+    }
+
+    /// The variables that secrets and configs take their content from.
+    package var variables: [String] { files.compactMap { $0["environment"]?.stringValue } }
+
+    /// The paths of the secrets that are files.
+    package var secretPaths: [String] {
+        json["secrets"].members.compactMap { $0.value["file"]?.stringValue }
+    }
+
+    /// The volumes that have to exist.
+    package var externalVolumes: [String] {
+        json["volumes"].members.filter { $0.value["external"].isSet }.map { $0.value["name"].text }
+    }
+
+    private var files: [JSONValue] {
+        (json["secrets"].members + json["configs"].members).map(\.value)
+    }
+
+    /// Nil unless it is a file of this machine.
+    static func dockerfile(of build: JSONValue?) -> String? {
+        guard let context = build?["context"]?.stringValue, context.first == "/",
+            build?["dockerfile_inline"] == nil
+        else { return nil }
+        let name = build?["dockerfile"]?.stringValue ?? "Dockerfile"
+        return name.first == "/" ? name : "\(context)/\(name)"
+    }
+}

@@ -1,0 +1,53 @@
+package import JSONWire
+
+/// All that a project's stack depends on beside the project: the command, the machine and the swarm.
+package struct Surroundings: Sendable {
+    /// The options of the command.
+    package struct Options: Sendable {
+        /// It overrides each `pull_policy`.
+        package var pull: String?
+        package var takesOver = false
+        /// Whether the stack has to be valid without a build.
+        package var isPlan = false
+        /// The private directory for the files of `Stack.contents`.
+        package var scratch = "."
+    }
+
+    /// What is at a path.
+    package enum Path: Hashable, Sendable {
+        case missing
+        /// A regular file that this user can read.
+        case file(bytes: Int, user: Int, group: Int, mode: Int)
+        /// Anything else, and what this user may not look at.
+        case other
+    }
+
+    /// The id of this node.
+    package let node: String
+    /// The project's directory.
+    package let folder: String
+    package var options = Options()
+    package var engine = (hasSELinux: false, logDriver: "json-file")
+    /// Whether a bind mount without `create_host_path` has it; Compose 2 omits false, and later ones true.
+    package var createsPathsByDefault = true
+    package var paths: [String: Path] = [:]
+    /// Nil if they were not read.
+    package var variables: [String: String]?
+    /// The names of the images that other nodes can pull.
+    package var pullable: Set<String> = []
+
+    // As Docker's API describes them.
+    package var images: [String: JSONValue] = [:]
+    package var volumes: [String: JSONValue] = [:]
+    package var networks: [JSONValue] = []
+    package var containers: [JSONValue] = []
+    package var services: [DeployedService] = []
+    /// By the ids of the swarm's nodes.
+    package var hostnames: [String: String] = [:]
+
+    /// An empty machine in an empty swarm.
+    package init(node: String, folder: String) { (self.node, self.folder) = (node, folder) }
+
+    /// The constraint that keeps a service on this node.
+    var here: JSONValue { .string("node.id==\(node)") }
+}

@@ -1,0 +1,195 @@
+import Base
+import ComposeWire
+import JSONWire
+import Seeds
+import Testing
+
+@Suite("A Compose project as a stack")
+final class StackTests {
+    private var around = Surroundings(node: "n1", folder: "/shop")
+    private var project: JSONValue = [
+        "name": "shop", "networks": ["default": ["name": "shop_default", "ipam": [:]]],
+        "volumes": ["data": ["name": "shop_data"], "logs": ["name": "shop_logs"]], "services": [:],
+    ]
+
+    private var stack: Stack { Stack(Project(project), in: around) }
+    private var stops: [String] {
+        stack.remarks.filter { $0.kind != .note }.map { "\($0.subject) \($0.key)" }
+    }
+
+    private func add(_ name: String, _ keys: String = "") throws {
+        var service = try JSONValue(parsing: "{\(keys)}")
+        (service["image"], service["networks"]) = ("app:1", service["networks"] ?? ["default": nil])
+        project["services"]?[name] = service
+    }
+
+    private func mapped(_ path: String...) throws -> JSONValue? {
+        path.reduce(try JSONValue(parsing: stack.text())["services"]) { $0?[$1] }
+    }
+
+    private static let full = #"""
+        "ports": [{"target": 80, "published": "80"}], "healthcheck": {"retries": 2}, "logging": {"driver": "local"},
+        "volumes": [{"type": "bind", "source": "/a", "target": "/a", "bind": {}}, {"type": "tmpfs", "target": "/t", "tmpfs": {}},
+        {"type": "volume", "source": "data", "target": "/d", "volume": {}}], "networks": {"default": {"aliases": ["w"]}},
+        "deploy": {"resources": {"limits": {"cpus": 1}}, "placement": {}, "restart_policy": {}, "update_config": {"delay": "1s"}}
+        """#
+
+    /// Copies of a document, in each of which one value is changed.
+    private func variants(
+        of json: JSONValue,
+        key: String = "",
+        _ change: (String, JSONValue) -> JSONValue?
+    ) -> [JSONValue] {
+        var all = [change(key, json)].compactMap(\.self)
+        for member in json.objectValue ?? [] {
+            for inner in variants(of: member.value, key: member.key, change) {
+                all.append(json)
+                all[all.count - 1][member.key] = inner
+            }
+        }
+        let list = json.arrayValue ?? []
+        for place in list.indices {
+            for inner in variants(of: list[place], change) {
+                var copy = list
+                copy[place] = inner
+                all.append(.array(copy))
+            }
+        }
+        return all
+    }
+
+    @Test(
+        "an unknown key is refused at any depth, and an extension is ignored",
+        arguments: ["novel", "x-novel"]
+    )
+    func unknown(key: String) throws {
+        try add("web", Self.full)
+        let all = variants(of: project) { name, json in
+            ["services", "networks", "volumes"].contains(name)
+                ? .none : json.objectValue.map { .object($0 + [JSONMember(key, 1)]) }
+        }
+        #expect(all.count > 20)
+        for variant in all {
+            project = variant
+            #expect(stops.map { $0.hasSuffix(key) } == (key == "novel" ? [true] : []), "\(variant)")
+        }
+    }
+
+    @Test(
+        "a value of another type or size still gives valid JSON",
+        arguments: [JSONValue.null, "", [], .integer(Int.max), .integer(Int.min)]
+    )
+    func odd(value: JSONValue) throws {
+        try add(
+            "web",
+            Self.full
+                + #", "scale": 1, "tmpfs": ["/r:size=9223372036854775807g"], "cpu_quota": 1, "cpu_period": 0"#
+        )
+        for variant in variants(of: project, { _, _ in .some(value) }) {
+            project = variant
+            #expect(try mapped() != .none)
+        }
+    }
+
+    @Test("all refusals come at once")
+    func refusals() throws {
+        try add(
+            "a.b",
+            #""pid": "host", "security_opt": ["seccomp=own.json"], "tmpfs": ["/t:exec"]"#
+        )
+        try add(
+            "a-b",
+            #""ports": [{"target": 80, "host_ip": "127.0.0.1"}], "network_mode": "service:a.b""#
+        )
+        #expect(
+            Set(stops) == [
+                "service a.b pid", "service a.b security_opt", "service a.b tmpfs", "service a.b ",
+                "service a-b ", "service a-b ports", "service a-b network_mode",
+            ]
+        )
+    }
+
+    @Test(
+        "no port opens wider than in Compose",
+        arguments: Seeds.of(1...500 as ClosedRange<UInt64>, atLeast: 60)
+    )
+    func ports(seed: UInt64) throws {
+        var dice = SeededGenerator(seed: seed)
+        let wanted = (0...dice.below(3)).map { _ in
+            (
+                port: 80 + Int(dice.below(2)), transport: ["tcp", "udp"][Int(dice.below(2))],
+                address: ["", "127.0.0.1", "10.0.0.1"][Int(dice.below(3))]
+            )
+        }
+        let entries = wanted.map {
+            #"{"target": 80, "published": "\#($0.port)", "protocol": "\#($0.transport)", "host_ip": "\#($0.address)"}"#
+        }
+        try add("web", "\"ports\": [\(entries.joined(separator: ","))]")
+        #expect(stops == [] || wanted.count > 1)
+        for port in try #require(mapped("web", "ports")?.arrayValue) where stops == [] {
+            let own = wanted.filter {
+                port["published"] == .integer($0.port) && port["protocol"] == .string($0.transport)
+            }
+            let limit = try mapped("web", "deploy", "labels", "waggle.publish.\(own[0].port)")?
+                .stringValue
+            let isOpen = own.contains { $0.address == "" }
+            #expect(limit == (isOpen ? nil : own.map(\.address).sorted().joined(separator: ",")))
+            #expect(isOpen || port["mode"] == "host" && stack.services[0].tie != nil)
+        }
+        project["networks"]?["default"]?["internal"] = true
+        #expect(try mapped("web", "ports") == .none)
+    }
+
+    @Test("a folder keeps its service here, and all that share volumes with it")
+    func ties() throws {
+        func mounts(_ sources: String...) -> String {
+            let all = sources.map {
+                #"{"type": "\#($0.first == "/" ? "bind" : "volume")", "source": "\#($0)", "target": "/\#($0)", "bind": {}}"#
+            }
+            return "\"volumes\": [\(all.joined(separator: ","))]"
+        }
+        around.paths["/etc/localtime"] = .file(bytes: 1, user: 0, group: 0, mode: 0o644)
+        try add("a", mounts("logs"))
+        try add("b", mounts("logs", "data"))
+        try add("c", mounts("data", "/shop/c"))
+        try add("d", mounts("/etc/localtime"))
+        #expect(stack.services.map { $0.tie != nil } == [true, true, true, false])
+        #expect(try mapped("a", "deploy", "placement", "constraints") == ["node.id==n1"])
+        #expect(stack.services.flatMap(\.folders) == ["/shop/c"])
+        around.createsPathsByDefault = false
+        #expect(stops == ["service c volumes"])
+    }
+
+    @Test("an image and its volumes stay after a prune on the manager")
+    func pruned() throws {
+        try add("db")
+        #expect(stack.services[0].pull == "app:1")
+        around.images["app:1"] = [
+            "Id": "sha256:1", "RepoDigests": ["app@sha256:2"],
+            "Config": ["Volumes": ["/var/db/": [:]]],
+        ]
+        around.pullable = ["app:1"]
+        let first = stack.text()
+        // Users' data is under this name.
+        let volume: JSONValue = "shop_db-var-db-HASH.{{.Task.Slot}}"
+        #expect(
+            try JSONValue(parsing: first)["volumes"]?.objectValue?.last?.value["name"] == volume
+        )
+        var labels = try #require(try mapped("db", "deploy", "labels"))
+        labels["com.docker.stack.namespace"] = "shop"
+        let container: JSONValue = [
+            "Image": "app:1@sha256:2",
+            "Mounts": [["Type": "volume", "Source": volume, "Target": "/var/db"]],
+        ]
+        around.services = [
+            DeployedService([
+                "Spec": [
+                    "Name": "shop_db", "Labels": labels,
+                    "TaskTemplate": ["ContainerSpec": container],
+                ]
+            ])
+        ]
+        around.images = [:]
+        #expect(stack.text() == first && stack.services[0].pull == nil && stops == [])
+    }
+}
