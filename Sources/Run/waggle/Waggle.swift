@@ -22,7 +22,8 @@ package struct Waggle: AsyncParsableCommand {
             CommandGroup(
                 name: "Swarm",
                 subcommands: [
-                    PlanCommand.self, JobsCommand.self, RebalanceCommand.self, VolumeCommand.self,
+                    DeployCommand.self, PlanCommand.self, JobsCommand.self, RebalanceCommand.self,
+                    VolumeCommand.self,
                     BackupCommand.self,
                     RestoreCommand.self, ReconnectCommand.self, ImportCommand.self,
                 ]

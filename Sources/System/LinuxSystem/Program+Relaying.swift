@@ -1,15 +1,19 @@
 import Glibc
 
 extension Program {
-    /// Runs a program with this process's standard input and error, and its output if that is shown.
+    /// Runs a program with this process's standard error, its input by default, and its output if that is shown.
     ///
     /// Returns its exit status, which is 128 and the signal if one has ended it.
-    package static func relay(_ words: [String], showsOutput: Bool = false) throws(Failure) -> Int32
-    {
+    package static func relay(
+        _ words: [String],
+        input: String? = nil,
+        showsOutput: Bool = false
+    ) throws(Failure) -> Int32 {
+        let file = try inputFile(words[0], input ?? "")
         let output = try inputFile(words[0], "")
         let child = try start(
             words,
-            STDIN_FILENO,
+            input == nil ? STDIN_FILENO : file.raw,
             showsOutput ? STDOUT_FILENO : output.raw,
             STDERR_FILENO
         )

@@ -45,6 +45,23 @@ package enum Program {
         outputBytesMax: Int = 1 << 16,
         seconds: Int = 30
     ) throws(Failure) -> String {
+        try outputs(
+            of: program,
+            arguments,
+            input: input,
+            outputBytesMax: outputBytesMax,
+            seconds: seconds
+        ).output
+    }
+
+    /// Like `output`, with the beginning of the standard error output.
+    package static func outputs(
+        of program: String,
+        _ arguments: [String],
+        input: String,
+        outputBytesMax: Int,
+        seconds: Int
+    ) throws(Failure) -> (output: String, errors: String) {
         let file = try inputFile(program, input)
         let output = try pipe(program)
         let error = try pipe(program)
@@ -74,7 +91,11 @@ package enum Program {
         var status: Int32 = 0
         while unsafe waitpid(child, &status, 0) < 0, errno == EINTR {}
         let exit = status & 0x7f == 0 ? (status >> 8) & 0xff : -1
-        if exit == 0, complaint == nil { return String(decoding: texts[0], as: UTF8.self) }
+        if exit == 0, complaint == nil {
+            return (
+                String(decoding: texts[0], as: UTF8.self), String(decoding: texts[1], as: UTF8.self)
+            )
+        }
         var message = String(decoding: texts[1].prefix(messageBytesMax), as: UTF8.self)
         if exit < 0 {
             message =

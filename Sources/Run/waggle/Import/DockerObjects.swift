@@ -46,7 +46,8 @@ enum Docker {
     struct Endpoint: JSONFields {
         struct Port: JSONFields {
             let json: JSONValue
-            let publishedPort: Int
+            let publishedPort, targetPort: Int
+            let `protocol`, publishMode: String
         }
 
         let ports: [Port]
@@ -82,6 +83,7 @@ enum Docker {
 
         let json: JSONValue
         let id: String
+        let version: Version
         let spec: ServiceSpec
         let previousSpec: ServiceSpec?
         let endpoint: Endpoint
@@ -170,7 +172,7 @@ enum Docker {
         struct Plugins: JSONFields { let authorization: [String] }
         struct Firewall: JSONFields { let driver: String }
 
-        let name: String
+        let name, loggingDriver: String
         let securityOptions: [String]
         let dockerRootDir: String?
         let containersRunning: Int

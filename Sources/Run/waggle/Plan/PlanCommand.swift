@@ -1,8 +1,5 @@
 import ArgumentParser
-import HTTPAPI
-import JSONWire
 import LinuxSystem
-import Waiting
 
 struct PlanCommand: AsyncParsableCommand {
     /// Ends the command with its own status, and without a message.
@@ -29,40 +26,8 @@ struct PlanCommand: AsyncParsableCommand {
     func run() async throws {
         if arguments == ["--help"] || arguments == ["-h"] { throw CleanExit.helpRequest(self) }
         let words = try Self.detached(arguments)
-        let daemon = socket.daemon(for: "plan")
-        let begun = try await daemon.client.send(
-            APIRequest(method: "POST", path: WaggleRoute.prefix + ["swarm", "plans"])
-        )
-        if begun.status == 404 {
-            throw CommandFailure(
-                .failed,
-                what: "plan",
-                why: "the daemon is too old",
-                advice: "upgrade and restart it"
-            )
-        }
-        if let failure = CommandFailure(begun, in: ["plan"]) { throw failure }
-        let path = [
-            "swarm", "plans", (try JSONValue(parsing: begun.body))["id"]?.stringValue ?? "",
-        ]
-        var failure: (any Error)?
-        do {
-            try await Self.run(words, at: WaggleRoute.prefix + path + ["docker"], of: daemon.client)
-        } catch {
-            failure = error
-        }
-        let response = try await daemon.send("DELETE", path)
-        let limits = JSONLimits(bytesMax: response.body.count, depthMax: 32, valueCountMax: .max)
-        let report = try JSONValue(parsing: response.body, limits: limits)
-        if failure == nil || report["changes"] == true || report["refused"] != [] {
-            if json.json {
-                Console.write(json: "\(report)")
-            } else {
-                Console.write(PlanView(report).text)
-            }
-        }
-        if let failure { throw failure }
-        if report["changes"] == true { throw HasChanges() }
+        let plan = try await Plan(at: socket.daemon(for: "plan")) { try Self.run($0.words(words)) }
+        try plan.show(asJSON: json.json)
     }
 
     /// The words for a `docker` that does not wait for tasks, which never start in a plan.
@@ -83,49 +48,8 @@ struct PlanCommand: AsyncParsableCommand {
         return words
     }
 
-    /// Runs `docker` at a socket of its own, whose requests go to the plan's routes.
-    private static func run(
-        _ words: [String],
-        at prefix: [String],
-        of daemon: APIClient
-    ) async throws {
-        let folder = try PrivateFolder()
-        defer { folder.remove() }
-        let path = folder.path + "/docker.sock"
-        let server = try await APIServer.bind([
-            APIListener(.unix(path: path, group: nil)) { request in
-                var passed = APIRequest(
-                    method: request.method,
-                    path: prefix + request.path,
-                    query: request.query,
-                    body: request.body
-                )
-                passed.headers = request.headers.filter {
-                    $0.name.lowercased() == "x-registry-auth"
-                }
-                do {
-                    var response = try await daemon.send(passed)
-                    response.headers.removeAll {
-                        !["api-version", "ostype"].contains($0.name.lowercased())
-                    }
-                    return response
-                } catch {
-                    return .failure(502, "\(error)")
-                }
-            }
-        ])
-        let serving = Task { await server.run() }
-        let result = await onThread {
-            Result {
-                try Program.relay(
-                    ["env", "-u", "DOCKER_CONTEXT", "-u", "DOCKER_TLS", "-u", "DOCKER_TLS_VERIFY"]
-                        + ["docker", "--host", "unix://\(path)"] + words
-                )
-            }
-        }
-        server.stop()
-        await serving.value
-        let status = try result.get()
+    private static func run(_ words: [String]) throws {
+        let status = try Program.relay(words)
         if status == 0 { return }
         throw CommandFailure(
             .failed,

@@ -1,0 +1,138 @@
+import ArgumentParser
+import ComposeWire
+import FoundationEssentials
+import JSONWire
+import LinuxSystem
+
+/// The options by which `docker compose` finds a project.
+struct ProjectOptions: ParsableArguments {
+    @Option(
+        name: [.short, .long],
+        parsing: .unconditionalSingleValue,
+        help: "Compose file; may be repeated."
+    )
+    var file: [String] = []
+    @Option(name: [.short, .long], help: "Name of the project, and of its stack.")
+    var projectName: String?
+    @Option(help: "File with variables, instead of .env; may be repeated.")
+    var envFile: [String] = []
+    @Option(help: "Profile to enable; may be repeated.")
+    var profile: [String] = []
+    @Option(help: "Directory for relative paths (default: that of the first Compose file).")
+    var projectDirectory: String?
+}
+
+/// Asks `docker compose` about a project.
+struct Compose: Sendable {
+    private static let fileNames = [
+        "compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml",
+    ]
+
+    private let options: ProjectOptions
+    /// The file that `-f -` stands for, since Compose runs more than once.
+    let input: String
+
+    init(_ options: ProjectOptions) throws {
+        self.options = options
+        let bytes = options.file.contains("-") ? try Console.read("-", bytesMax: 16 << 20) : []
+        input = String(decoding: bytes, as: UTF8.self)
+    }
+
+    /// The words after `docker`.
+    var words: [String] {
+        var words =
+            ["compose"] + options.file.map { "--file=\($0)" }
+            + options.profile.map { "--profile=\($0)" }
+        if let name = options.projectName { words.append("--project-name=\(name)") }
+        if let folder = options.projectDirectory { words.append("--project-directory=\(folder)") }
+        return words + envFiles
+    }
+
+    private var envFiles: [String] { options.envFile.map { "--env-file=\($0)" } }
+
+    /// The project's directory, without symbolic links; Compose does not print it.
+    var folder: String {
+        let listed =
+            options.file.isEmpty
+            ? Console.environment["COMPOSE_FILE"]?.split(separator: ":").map { String($0) } ?? []
+            : options.file
+        let parents = sequence(first: URL(filePath: Console.absolute(""))) {
+            $0.path == "/" ? nil : $0.deletingLastPathComponent()
+        }
+        let found =
+            options.projectDirectory
+            ?? listed.first.map {
+                URL(filePath: Console.absolute($0)).deletingLastPathComponent().path
+            }
+            ?? parents.map(\.path).first { path in
+                Self.fileNames.contains { Console.exists("\(path)/\($0)") }
+            }
+        return URL(filePath: Console.absolute(found ?? "")).resolvingSymlinksInPath().path
+    }
+
+    func project() throws -> Project {
+        Project(
+            try JSONValue(
+                parsing: try ask(words + ["config", "--format", "json"], input, warns: true)
+            )
+        )
+    }
+
+    /// The names of its services, also of those in profiles that are not active.
+    func allServices() throws -> [String] {
+        let profiles = try ask(words + ["config", "--profiles"], input).split(separator: "\n")
+        return try ask(
+            words + profiles.map { "--profile=\($0)" } + ["config", "--services"],
+            input
+        ).split(separator: "\n").map { String($0) }
+    }
+
+    /// Learns from a small project of its own what the output for the user's project leaves out.
+    func complete(_ around: inout Surroundings, for project: Project) throws {
+        let variables = Set(project.variables).map { JSONMember($0, .string("${\($0):-}")) }
+        let service: JSONValue = [
+            "image": "none", "volumes": ["/a:/a"], "environment": .object(variables),
+        ]
+        let file: JSONValue = ["name": "none", "services": ["a": service]]
+        let words = ["compose", "--file=-", "--project-directory=\(around.folder)"] + envFiles
+        let read = try JSONValue(
+            parsing: try ask(words + ["config", "--format", "json"], "\(file)")
+        )["services"]?["a"]
+        around.createsPathsByDefault =
+            read?["volumes"]?.arrayValue?.first?["bind"]?["create_host_path"] != true
+        around.variables = [String: String](reading: read?["environment"]).mapValues {
+            $0.replacingText("$$", by: "$")
+        }
+    }
+
+    private func ask(_ words: [String], _ input: String, warns: Bool = false) throws -> String {
+        do {
+            let (output, errors) = try Program.outputs(
+                of: "docker",
+                words,
+                input: input,
+                outputBytesMax: 16 << 20,
+                seconds: 600
+            )
+            if warns { StandardStream.error.write(errors) }
+            return output
+        } catch {
+            if (try? Program.output(of: "docker", ["compose", "version"])) == nil {
+                throw CommandFailure(
+                    .failed,
+                    what: "",
+                    why: "'docker compose' is not installed",
+                    advice:
+                        "run 'apt install docker-compose-plugin' with Docker's packages, or 'apt install docker-compose' on Debian 13"
+                )
+            }
+            throw CommandFailure(
+                .usage,
+                what: "",
+                why:
+                    "Compose cannot read the project: \(error.message.split(separator: "\n").joined(separator: " "))",
+                advice: "correct that, or name the file with -f"
+            )
+        }
+    }
+}

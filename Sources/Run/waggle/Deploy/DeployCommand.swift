@@ -1,0 +1,106 @@
+import ArgumentParser
+import ComposeWire
+import HTTPAPI
+import Waiting
+
+struct DeployCommand: AsyncParsableCommand {
+    enum Pull: String, CaseIterable, ExpressibleByArgument { case always, missing, never }
+
+    static let configuration = CommandConfiguration(
+        commandName: "deploy",
+        abstract: "Run a Compose project on the swarm.",
+        discussion: """
+            Run it on a manager, where you would run 'docker compose up'. It exits with 0 once all services run or \
+            have completed. 'docker stack rm PROJECT' removes them, and keeps their volumes.
+            """
+    )
+
+    @OptionGroup var options: ProjectOptions
+    @Option(help: "When to pull images, instead of each pull_policy.")
+    var pull: Pull?
+    @Flag(help: "Remove the services that the project no longer has.")
+    var removeOrphans = false
+    @Flag(help: "Replace a stack of this name from another folder, node or command.")
+    var takeOver = false
+    @Flag(name: [.short, .long], help: "Do not wait for the services.")
+    var detach = false
+    @Flag(help: "Print the stack file, and change nothing.")
+    var print = false
+    @Flag(help: "Show what would change, as 'waggle plan' does.")
+    var plan = false
+    @OptionGroup var socket: SocketOption
+
+    func validate() throws {
+        if print, plan { throw ValidationError("use --print or --plan, not both") }
+    }
+
+    func run() async throws {
+        let compose = try Compose(options)
+        // The origin of a large image takes its time.
+        let client = APIClient(
+            socketPath: socket.daemon().client.socketPath,
+            timeoutMilliseconds: 600_000
+        )
+        let daemon = LocalAPI(client: client, words: ["deploy"])
+        async let parsed = onThread { try compose.project() }
+        var around = try await Surroundings(daemon, folder: compose.folder)
+        let project = try await parsed
+        (around.options.pull, around.options.takesOver, around.options.isPlan) = (
+            pull?.rawValue, takeOver, plan
+        )
+        try await around.read(for: project, daemon)
+        if print { return try show(Stack(project, in: around)) }
+
+        try compose.complete(&around, for: project)
+        var deploy = try ProjectDeploy(
+            project,
+            around,
+            compose,
+            daemon,
+            removesOrphans: removeOrphans
+        )
+        if plan { return try await deploy.plan().show(asJSON: false) }
+        try await deploy.getImages()
+        try await deploy.apply()
+        let progress = DeployProgress(
+            project: project,
+            stack: deploy.stack,
+            daemon: socket.daemon(for: "deploy"),
+            secrets: deploy.secrets
+        )
+        try await progress.summarize(detach ? [] : try await progress.wait())
+    }
+
+    private func show(_ stack: Stack) throws {
+        try stack.check(stoppingAt: [.refusal])
+        for file in stack.contents {
+            Console.complain("to deploy this output yourself, put that content into \(file.path)")
+        }
+        Console.write(json: stack.text())
+    }
+}
+
+extension Stack {
+    /// Prints its remarks but those that were `shown`, and throws if one is of these kinds.
+    func check(
+        stoppingAt kinds: [Remark.Kind] = [.obstacle, .refusal],
+        shown: [Remark] = []
+    ) throws {
+        for remark in remarks where !kinds.contains(remark.kind) && !shown.contains(remark) {
+            Console.complain("\(remark.kind == .note ? "note" : "before a deploy"): \(remark)")
+        }
+        try Self.refuse(remarks.filter { kinds.contains($0.kind) }.map(\.description))
+    }
+
+    /// Ends the command if there is a reason.
+    static func refuse(_ reasons: [String]) throws {
+        if reasons.isEmpty { return }
+        for reason in reasons { Console.complain("refused: \(reason)") }
+        throw CommandFailure(
+            .failed,
+            what: "",
+            why: "nothing was deployed",
+            advice: "see the \(reasons.count == 1 ? "reason" : "\(reasons.count) reasons") above"
+        )
+    }
+}
