@@ -236,3 +236,32 @@ private func ipv6Groups(_ text: String) -> [UInt16]? {
     }
     return groups
 }
+
+extension IPAddress {
+    /// In the order of packets.
+    package var packed: [UInt8] {
+        switch self {
+        case .v4(let address): address.bytes
+        case .v6(let address): address.bytes
+        }
+    }
+
+    /// Returns nil unless there are 4 or 16 bytes.
+    package init?(packed bytes: ArraySlice<UInt8>) {
+        if bytes.count == 4 {
+            self = .v4(IPv4Address(bytes.reduce(0) { $0 << 8 | UInt32($1) }))
+        } else if let address = IPv6Address(bytes: bytes) {
+            self = .v6(address)
+        } else {
+            return nil
+        }
+    }
+
+    /// The address of its family that stands for all.
+    package var unspecified: IPAddress {
+        isV6 ? .v6(IPv6Address(high: 0, low: 0)) : .v4(IPv4Address(0))
+    }
+
+    /// The name of its family.
+    package var family: String { isV6 ? "IPv6" : "IPv4" }
+}

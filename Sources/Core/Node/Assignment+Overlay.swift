@@ -91,20 +91,20 @@ extension Assignment {
     }
 
     /// The nodes that can take part in encrypted networks.
-    package var wireGuardPeers: [IPv4Address: WireGuardKey] {
+    package var wireGuardPeers: [IPAddress: WireGuardKey] {
         byAddress { WireGuardKey($0.key) }
     }
 
     /// Where nodes answer probes on the ingress network.
-    package var meshAddresses: [IPv4Address: IPv4Address] {
+    package var meshAddresses: [IPAddress: IPv4Address] {
         byAddress { IPv4Address($0.meshAddress) }
     }
 
-    private func byAddress<Value>(_ value: (NodePeer) -> Value?) -> [IPv4Address: Value] {
-        var all: [IPv4Address: Value] = [:]
+    private func byAddress<Value>(_ value: (NodePeer) -> Value?) -> [IPAddress: Value] {
+        var all: [IPAddress: Value] = [:]
         // Unordered: the result is a dictionary.
         for (address, peer) in peers {
-            if let address = IPv4Address(address) { all[address] = value(peer) }
+            if let address = IPAddress(address) { all[address] = value(peer) }
         }
         return all
     }

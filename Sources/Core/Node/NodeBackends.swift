@@ -14,7 +14,7 @@ package struct NodeBackends: Hashable, Sendable {
     /// The addresses of the tasks that have left the tables since `old`.
     package let gone: [OverlayID: Set<IPv4Address>]
     var peers: [OverlayID: [OverlayPeer]] = [:]
-    var spared: Set<IPv4Address> = []
+    var spared: Set<IPAddress> = []
 
     /// Without peers.
     package init(_ assignment: Assignment, _ backends: Backends, after old: Backends) {

@@ -7,7 +7,7 @@ package struct NodePlan: Hashable, Sendable {
     /// A change makes a new plan, for `Assignment.limitPorts`.
     private let hostLimits: [TaskPortLimit]
     package let mesh: RoutingMesh?
-    package let wireGuardPeers: [IPv4Address: WireGuardKey]
+    package let wireGuardPeers: [IPAddress: WireGuardKey]
     /// Each task's ports behind the published ones.
     package private(set) var taskPorts: [OverlayID: [NodePort: UInt16]] = [:]
 

@@ -14,7 +14,7 @@ struct SilentNodes: Sendable {
     /// The nodes whose entries in the tables are kept up to date.
     private var heard: Set<IPAddress> = []
     /// Since when each node has been heard, or silent.
-    private var nodes: [IPv4Address: Moment] = [:]
+    private var nodes: [IPAddress: Moment] = [:]
     /// Nil while this node has a session with the leader.
     private var leaderLostAt: Moment? = .zero
     /// When `spared` may have another result.
@@ -22,7 +22,7 @@ struct SilentNodes: Sendable {
 
     /// A node may fall silent and return between two calls of `spared`.
     mutating func note(heard new: Set<IPAddress>) {
-        nodes = nodes.filter { heard.contains(.v4($0.key)) == new.contains(.v4($0.key)) }
+        nodes = nodes.filter { heard.contains($0.key) == new.contains($0.key) }
         heard = new
     }
 
@@ -34,14 +34,14 @@ struct SilentNodes: Sendable {
     }
 
     /// The nodes to spare, by their data path addresses.
-    mutating func spared(in assignment: Assignment, at now: Moment) -> Set<IPv4Address> {
+    mutating func spared(in assignment: Assignment, at now: Moment) -> Set<IPAddress> {
         let old = nodes
-        var spared: Set<IPv4Address> = []
+        var spared: Set<IPAddress> = []
         (nodes, nextReview) = ([:], .distantFuture)
         // Unordered: the results are a set and a minimum.
         for (_, peer) in assignment.peers where peer.presence != .down {
-            guard let address = IPv4Address(peer.address) else { continue }
-            let isHeard = heard.contains(.v4(address))
+            guard let address = IPAddress(peer.address) else { continue }
+            let isHeard = heard.contains(address)
             let since = old[address] ?? now
             nodes[address] = since
             let unknownSince =

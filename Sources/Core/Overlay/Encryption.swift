@@ -30,7 +30,7 @@ package struct Encryption: Hashable, Sendable {
     package let privateKey: WireGuardKey
     package let publicKey: WireGuardKey
     /// The public keys of the nodes by their addresses; this node's own is ignored.
-    package var peers: [IPv4Address: WireGuardKey] = [:]
+    package var peers: [IPAddress: WireGuardKey] = [:]
 
     package init(device: String, privateKey: WireGuardKey, publicKey: WireGuardKey) {
         self.device = device
@@ -39,9 +39,28 @@ package struct Encryption: Hashable, Sendable {
     }
 
     /// The other nodes in the order of their addresses.
-    package func peers(besides own: IPv4Address) -> [(address: IPv4Address, key: WireGuardKey)] {
-        peers.sorted { $0.key < $1.key }.filter { $0.key != own && $0.value != publicKey }
-            .map { ($0.key, $0.value) }
+    package func peers(besides own: IPAddress) -> [(address: IPAddress, key: WireGuardKey)] {
+        peers.sorted { $0.key < $1.key }.filter {
+            $0.key != own && $0.key.isV6 == own.isV6 && $0.value != publicKey
+        }
+        .map { ($0.key, $0.value) }
+    }
+
+    /// Inside the tunnel, a node has the address that it has outside.
+    private func addressing(_ address: IPAddress) -> [OverlayAction] {
+        switch address {
+        case .v4(let own):
+            InterfaceIP(own, prefixBits: 32).map {
+                [
+                    .addAddress($0, interface: device), .raise(device),
+                    .addDefaultRoute(interface: device),
+                ]
+            } ?? []
+        case .v6(let own):
+            [.raise(device)] + IPv6Action.enabling(device, as: own, prefixBits: 128) + [
+                .ipv6(.addDefaultRoute(interface: device, by: nil))
+            ]
+        }
     }
 
     /// The operations that lead from the devices of WireGuard's namespace to a working interface.
@@ -49,7 +68,7 @@ package struct Encryption: Hashable, Sendable {
     /// Its mark ends with a checksum of the peers, so the keys need not be read back.
     func operations(from shown: [String: NetworkDevice]?, at end: TunnelEnd) -> [OverlayOperation] {
         let place = OverlayPlace.network(.wireGuard)
-        let mtu = (end.mtu ?? 1500) - Self.overhead
+        let mtu = (end.mtu ?? 1500) - Self.overhead - end.address.longerHeader
         let prefix = "port \(end.wireGuardPort) address \(end.address) peers "
         let keys = publicKey.text + peers(besides: end.address).map { "\($0) \($1.text)" }.joined()
         let mark =
@@ -59,7 +78,7 @@ package struct Encryption: Hashable, Sendable {
         if isKept, old?.mark == mark { return [] }
         // Nodes get new peers at the same moment. Two handshakes that cross both fail, and the
         // next attempt comes 5 to 15 s later, so nodes take turns by their addresses.
-        let turn = Int32(end.address.value % 8) * 25
+        let turn = Int32((end.address.packed.last ?? 0) % 8) * 25
         var steps: [(OverlayPlace, OverlayAction)] = [(.node, .wait(milliseconds: turn))]
         if shown == nil { steps.append((.node, .addNamespace(.wireGuard))) }
         if !isKept {
@@ -68,11 +87,7 @@ package struct Encryption: Hashable, Sendable {
             steps.append((.node, .addWireGuard(device, mtu: mtu)))
         }
         steps.append((place, .setWireGuard(self, end)))
-        if !isKept, let address = InterfaceIP(end.address, prefixBits: 32) {
-            steps.append((place, .addAddress(address, interface: device)))
-            steps.append((place, .raise(device)))
-            steps.append((place, .addDefaultRoute(interface: device)))
-        }
+        if !isKept { steps += addressing(end.address).map { (place, $0) } }
         steps.append((place, .finish(device, mark: mark)))
         return steps.map { OverlayOperation(place: $0, action: $1) }
     }

@@ -31,7 +31,7 @@ extension KernelView {
             }
         case .raise(let name): change(place) { $0[name]?.isUp = true }
         case .addRoute, .reflect, .stopLearning, .setAnswerRoute, .addAnswerRule,
-            .setWireGuard, .addDefaultRoute, .wait:
+            .setWireGuard, .addDefaultRoute, .wait, .ipv6:
             break
         case .join(let port, let bridge):
             change(place) { devices in

@@ -81,14 +81,18 @@ package enum NodeRules: Hashable, Sendable {
     package enum Table: CaseIterable, Sendable {
         case gateway
         case tunnels
+        case tunnels6
         case ports
         case forwarding
+
+        /// Whether it has a set of nodes, whose elements belong to `Steering`.
+        package var hasNodes: Bool { self == .tunnels || self == .tunnels6 }
     }
 
     package var table: Table {
         switch self {
         case .gateway: .gateway
-        case .tunnels: .tunnels
+        case .tunnels(let rules): rules.isV6 ? .tunnels6 : .tunnels
         case .ports: .ports
         case .forwarding: .forwarding
         }

@@ -75,6 +75,7 @@ package enum OverlayAction: Hashable, Sendable {
     case removeForwardRule(ForwardRule)
     /// Puts the gateway bridge into this zone of firewalld; nil takes it out of its zone.
     case setFirewallZone(String?)
+    case ipv6(IPv6Action)
 }
 
 /// The packets of the mesh that leave by the route for answers.

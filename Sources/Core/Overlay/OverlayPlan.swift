@@ -211,12 +211,13 @@ package struct OverlayPlan: Sendable {
         if let end = tables.tunnel, !numbers.isEmpty {
             let rules = TunnelGuard(
                 address: end.mtu == nil ? nil : end.address,
+                isV6: end.address.isV6,
                 port: end.port,
                 numbers: numbers
             )
-            add(.node, loading(.tunnels(rules)))
-        } else if tables.isComplete, view.rules[.tunnels] != nil {
-            add(.node, [.node(.removeRules(.tunnels))])
+            add(.node, loading(.tunnels(rules)) + removing(rules.isV6 ? .tunnels : .tunnels6))
+        } else if tables.isComplete {
+            add(.node, removing(.tunnels) + removing(.tunnels6))
         }
     }
 

@@ -7,7 +7,7 @@ package struct OverlayTables: Hashable, Sendable {
         /// The containers behind broken paths, by networks.
         package var avoided: [OverlayID: Set<IPv4Address>] = [:]
         /// The nodes whose containers keep their rows and connections when `peers` lacks them.
-        package var spared: Set<IPv4Address> = []
+        package var spared: Set<IPAddress> = []
         /// Ports that refuse connections until the node's rules have these limits; nil is no limit.
         ///
         /// The mesh and the node's rules do not change at once, and the port may have a new owner.
@@ -162,14 +162,20 @@ package struct OverlayNetwork: Hashable, Sendable {
 
     /// The MTU of the network's legs on a node with this end of tunnels.
     func mtu(through tunnel: TunnelEnd?) -> Int {
-        tunnels.isEmpty ? mtu : min(mtu, tunnel.map { end(of: $0).payload } ?? mtu)
+        guard let tunnel, !tunnels.isEmpty else { return mtu }
+        return min(mtu - longerHeaders(tunnel), end(of: tunnel).payload)
+    }
+
+    /// `mtu` leaves room for the headers of IPv4.
+    private func longerHeaders(_ node: TunnelEnd) -> Int {
+        node.address.longerHeader * (isEncrypted ? 2 : 1)
     }
 
     /// The node's end with the MTU of this network's tunnels.
     func end(of node: TunnelEnd) -> TunnelEnd {
         var end = node
-        if isEncrypted { end.payload -= Encryption.overhead }
-        if isMTUFixed { end.payload = max(end.payload, mtu) }
+        if isEncrypted { end.payload -= Encryption.overhead + node.address.longerHeader }
+        if isMTUFixed { end.payload = max(end.payload, mtu - longerHeaders(node)) }
         return end
     }
 }

@@ -3,10 +3,10 @@ package import Base
 /// The way to the containers of another node.
 package struct OverlayPath: Hashable, Comparable, Sendable {
     /// The other node's data path address.
-    package let node: IPv4Address
+    package let node: IPAddress
     package let isEncrypted: Bool
 
-    package init(node: IPv4Address, isEncrypted: Bool) {
+    package init(node: IPAddress, isEncrypted: Bool) {
         self.node = node
         self.isEncrypted = isEncrypted
     }
@@ -22,7 +22,7 @@ package struct OverlayPath: Hashable, Comparable, Sendable {
 /// between their WireGuard interfaces.
 package struct PathProbe: Hashable, Sendable {
     package let path: OverlayPath
-    package let address: IPv4Address
+    package let address: IPAddress
     /// The size of the largest packet that has to pass.
     package let bytes: Int
 }
@@ -96,7 +96,7 @@ extension OverlayTables {
     /// The probes of the paths behind which this node has backends.
     ///
     /// `meshAddresses`: where nodes answer probes of plain paths, by their data path addresses.
-    package func probes(at meshAddresses: [IPv4Address: IPv4Address]) -> [PathProbe] {
+    package func probes(at meshAddresses: [IPAddress: IPv4Address]) -> [PathProbe] {
         var sizes: [OverlayPath: Int] = [:]
         for network in knownNetworks {
             // Unordered: the result is a set.
@@ -123,17 +123,23 @@ extension OverlayTables {
     ) -> PathProbe? {
         let sizes = usedNetworks.filter { $0.isEncrypted == path.isEncrypted }
             .map { $0.mtu(through: tunnel) }
-        guard let bytes = bytes ?? sizes.max(), path.node != tunnel?.address else { return nil }
+        guard let bytes = bytes ?? sizes.max(), path.node != tunnel?.address,
+            path.node.isV6 == tunnel?.address.isV6 ?? false
+        else { return nil }
         if path.isEncrypted {
-            return PathProbe(path: path, address: path.node, bytes: bytes + TunnelEnd.overhead)
+            return PathProbe(
+                path: path,
+                address: path.node,
+                bytes: bytes + TunnelEnd.overhead + path.node.longerHeader
+            )
         }
         guard let mesh, !mesh.network.isEncrypted, let meshAddress else { return nil }
         let largest = mesh.network.mtu(through: tunnel)
-        return PathProbe(path: path, address: meshAddress, bytes: min(bytes, largest))
+        return PathProbe(path: path, address: .v4(meshAddress), bytes: min(bytes, largest))
     }
 
     /// Whether gossip has brought the way to a node's address on the ingress network.
-    package func knows(_ meshAddress: IPv4Address, on node: IPv4Address) -> Bool {
+    package func knows(_ meshAddress: IPv4Address, on node: IPAddress) -> Bool {
         mesh.flatMap { peers[$0.network.id] }?.contains {
             $0.address == meshAddress && $0.node == node
         } == true
@@ -141,7 +147,8 @@ extension OverlayTables {
 
     /// The TCP ports of the mesh that have tasks, and that no setting closes at this address.
     package func openPorts(at address: IPAddress) -> [NodePort] {
-        guard mesh != nil, !address.isV6, publishedAt.contains(where: { $0.contains(address) })
+        guard mesh != nil, !address.isV6 || tunnel?.address.isV6 == true,
+            publishedAt.contains(where: { $0.contains(address) })
         else { return [] }
         return ports.filter {
             $0.key.transport == .tcp && !$0.value.isEmpty && limits[$0.key] == nil

@@ -193,6 +193,16 @@ extension Configuration {
         package var limitsForwarding: Bool
         /// The subnet of the gateway bridge; nil if the daemon chooses.
         package var gatewaySubnet: CIDR?
+        /// Whether the user has set `publish`.
+        var isPublishChosen = false
+
+        /// By default, ports also answer at an IPv6 address that the node advertises.
+        package func published(beside advertised: IPAddress?) -> [CIDR] {
+            guard !isPublishChosen, let advertised, advertised.isV6,
+                let own = CIDR(around: advertised, prefixBits: 128)
+            else { return publish }
+            return publish + [own]
+        }
     }
 
     /// Settings of the metrics server.

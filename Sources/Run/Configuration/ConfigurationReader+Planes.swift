@@ -103,7 +103,8 @@ extension ConfigurationReader {
             balances: balances,
             publish: isGiven ? publish : everywhere,
             limitsForwarding: limitsForwarding,
-            gatewaySubnet: gateway
+            gatewaySubnet: gateway,
+            isPublishChosen: isGiven
         )
     }
 

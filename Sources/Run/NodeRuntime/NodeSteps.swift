@@ -187,7 +187,7 @@ struct NodeSteps: Sendable {
             within: Self.joinTimeout
         )
         let own = IPAddress(joined.address).map {
-            SocketEndpoint(address: $0, port: SwarmAddress.standardPort)
+            SocketEndpoint(address: OwnAddress.lasting(for: $0), port: SwarmAddress.standardPort)
         }
         var member = try addresses(own)
             .member(NodeIdentity(cluster: joined.cluster, node: joined.node, joined.identity))
@@ -237,7 +237,12 @@ struct NodeSteps: Sendable {
                 return parts.agent?.engine.map { ImageSource(parts.images, $0) }
             }
         )
-        let listen = member.listen ?? settings.listen ?? SwarmAddress.standardListener
+        let wanted = member.listen ?? settings.listen ?? SwarmAddress.standardListener
+        // As in Docker, 0.0.0.0 includes an advertised IPv6 address.
+        let widest = member.host.flatMap {
+            $0.isV6 && wanted.address.isUnspecified ? $0.unspecified : nil
+        }
+        let listen = SocketEndpoint(address: widest ?? wanted.address, port: wanted.port)
         return try await onThread {
             try SwarmManager(member, log, in: folder, listen: listen, hooks)
         }

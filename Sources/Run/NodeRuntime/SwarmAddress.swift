@@ -63,7 +63,10 @@ package struct SwarmAddress {
         }
         if let configured { return configured }
         if let listening, !listening.address.isUnspecified { return listening }
-        guard let own = OwnAddress.find(isV4Only: true, seeds: []) else {
+        guard
+            let own = OwnAddress.find(isV4Only: true, seeds: [])
+                ?? OwnAddress.find(isV4Only: false, seeds: [])
+        else {
             throw NodeFault(.invalid, "could not find the system's IP address")
         }
         return SocketEndpoint(address: own, port: port)
@@ -74,14 +77,14 @@ package struct SwarmAddress {
     /// `text` is an address or the name of an interface, or empty.
     private static func dataPath(_ text: String) throws(NodeFault) -> IPAddress? {
         guard let own = try endpoint(text, "data path", port: 0) else { return nil }
-        guard case .v4(let address) = own.address, !own.address.isUnspecified, own.port == 0 else {
+        guard !own.address.isUnspecified, own.port == 0 else {
             throw NodeFault(
                 .invalid,
-                "data path address must be an IPv4 address of this node or the name of a network "
+                "data path address must be an IP address of this node or the name of a network "
                     + "interface with one: \(text)"
             )
         }
-        return .v4(address)
+        return own.address
     }
 
     /// Where the user wants a manager to listen; nil to follow the configuration.
@@ -101,7 +104,9 @@ package struct SwarmAddress {
         if let endpoint = SocketEndpoint(text, defaultPort: port) { return endpoint }
         let parts = text.split(separator: ":", maxSplits: 1)
         let addresses = (try? NetworkInterfaces.addresses()) ?? []
-        let own = addresses.first { $0.interface == parts.first.map { String($0) } }
+        let own = (addresses.filter(\.isLasting) + addresses).first {
+            $0.interface == parts.first.map { String($0) }
+        }
         guard let own, parts.count == 1 || UInt16(parts[1]) != nil else {
             throw NodeFault(
                 .invalid,
@@ -123,9 +128,9 @@ extension Member {
     /// has chosen one.
     var atOwnAddress: Member {
         if isAddressChosen { return self }
-        let seeds = managers.compactMap { SocketEndpoint($0) }.map { SeedAddress.address($0) }
+        let seeds = managers.compactMap { SocketEndpoint($0) }
         var member = self
-        if let own = OwnAddress.find(isV4Only: true, seeds: seeds) {
+        if let own = OwnAddress.find(like: host, toward: seeds) {
             member.address = "\(SocketEndpoint(address: own, port: SwarmAddress.standardPort))"
         }
         member.localAddresses.removeAll { [kept = member.addresses] in !kept.contains($0) }

@@ -11,7 +11,7 @@ extension DataPlane {
     package func probe(
         _ probes: [Probe],
         in place: OverlayPlace,
-        from source: IPv4Address? = nil,
+        from source: IPAddress? = nil,
         milliseconds: UInt64
     ) async -> [Probe.Result]? {
         if probes.isEmpty { return [] }
@@ -26,7 +26,7 @@ extension DataPlane {
     /// Tests paths; those that this node cannot test now are missing in the result.
     package func test(_ all: [PathProbe], milliseconds: UInt64) async -> [OverlayPath: PathFault?] {
         func probes(_ path: PathProbe) -> [Probe] {
-            let port = SocketEndpoint(address: .v4(path.address), port: Self.closedPort)
+            let port = SocketEndpoint(address: path.address, port: Self.closedPort)
             return [
                 .echo(path.address, bytes: 64), .echo(path.address, bytes: path.bytes),
                 .connect(port),
@@ -49,7 +49,9 @@ extension DataPlane {
         var largest: [OverlayPath: Int] = [:]
         for (path, results) in results {
             let overhead = path.isEncrypted ? Encryption.overhead : TunnelEnd.overhead
-            largest[path] = results.lastIndex(of: .answered).map { sizes[$0] + overhead }
+            largest[path] = results.lastIndex(of: .answered).map {
+                sizes[$0] + overhead + path.node.longerHeader
+            }
         }
         return largest
     }
@@ -61,7 +63,7 @@ extension DataPlane {
     ) async -> [OverlayPath: [Probe.Result]] {
         let kinds = [false, true].map { kind in all.filter { $0.path.isEncrypted == kind } }
         let lists = kinds.map { $0.flatMap(probes) }
-        let source = tables.mesh?.address.address
+        let source = tables.mesh.map { IPAddress.v4($0.address.address) }
         async let plain = probe(
             lists[0],
             in: .network(.mesh),

@@ -139,7 +139,7 @@ package final class DataPlane: Sendable {
     /// Before `replace` and `attach`, and again when the machine's interfaces may have changed: a
     /// container's MTU follows that of the address's interface.
     package func setTunnel(
-        address: IPv4Address,
+        address: IPAddress,
         port: UInt16 = 4789
     ) async throws(OverlayProblem) {
         let reader = KernelReader(settings: settings)

@@ -97,8 +97,7 @@ struct KernelReader: Sendable {
 
     /// How `nft` prints a table; nil if it is not there.
     func listing(of table: NodeRules.Table) -> String? {
-        // The nodes in the rules for tunnels belong to `Steering`.
-        nft("-s \(table == .tunnels ? "-t " : "")list table \(settings.name(of: table))")
+        nft("-s \(table.hasNodes ? "-t " : "")list table \(settings.name(of: table))")
     }
 
     /// The destinations of the node's routes in all tables, without the default route.
@@ -114,7 +113,7 @@ struct KernelReader: Sendable {
     }
 
     /// The MTU of the node's interface that has the address; nil if none has it.
-    func mtu(of address: IPv4Address) throws(OverlayProblem) -> Int? {
+    func mtu(of address: IPAddress) throws(OverlayProblem) -> Int? {
         do throws(SystemError) {
             return try NetworkNamespace.inside(path: settings.nodeNamespace) {
                 () throws(SystemError) in
@@ -196,7 +195,9 @@ extension KernelReader {
     /// The frames from hosts outside the swarm that the node has dropped.
     var strangers: Int {
         let socket = try? settings.socket(.packetFilter, in: .node)
-        return (try? socket?.packets(in: "strangers", of: settings.tunnelsTable)) ?? 0
+        return [FilterFamily.ip, .ip6].reduce(0) {
+            $0 + ((try? socket?.packets(in: "strangers", of: settings.tunnelsTable, $1)) ?? 0)
+        }
     }
 }
 

@@ -85,7 +85,14 @@ package enum MachineFeatures {
         let kinds: [(name: String, change: DeviceChange)] = [
             (
                 "VXLAN",
-                .addTunnel("tunnel", number: 1, port: 4789, local: nil, mtu: 1450, namespace: node)
+                .addTunnel(
+                    "tunnel",
+                    number: 1,
+                    port: 4789,
+                    local: .v4(IPv4Address(0)),
+                    mtu: 1450,
+                    namespace: node
+                )
             ),
             ("bridge", .addBridge("bridge", hardware: hardware)),
             (
@@ -113,7 +120,7 @@ package enum MachineFeatures {
             (outer, RoutingMesh.entry, OverlayTrial.mesh),
             (inner, RoutingMesh.exit, IPv4Address(OverlayTrial.mesh.value + 1)),
         ] {
-            try socket.make(.addAddress(address, prefixBits: 24, device: name))
+            try socket.make(.addAddress(.v4(address), prefixBits: 24, device: name))
             try socket.make(.raise(name, alias: nil))
         }
         return nil

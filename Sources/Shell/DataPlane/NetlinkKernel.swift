@@ -13,7 +13,9 @@ struct NetlinkKernel: SteeredKernel {
         (self.settings, self.filters) = (settings, filters)
     }
 
-    private var nodes: FilterMap { FilterMap(table: settings.tunnelsTable, name: "nodes") }
+    private func nodes(_ family: FilterFamily) -> FilterMap {
+        FilterMap(table: settings.tunnelsTable, name: "nodes", family: family)
+    }
 
     private mutating func nodeSocket() throws(SystemError) -> NetlinkSocket {
         if let socket { return socket }
@@ -22,14 +24,17 @@ struct NetlinkKernel: SteeredKernel {
         return new
     }
 
-    mutating func senders() throws -> Set<IPv4Address>? {
-        try nodes.elements(nodeSocket()).map { Set($0.compactMap { IPv4Address(key: $0.key) }) }
+    mutating func senders() throws -> Set<IPAddress>? {
+        let socket = try nodeSocket()
+        let elements = try nodes(.ip).elements(socket) ?? nodes(.ip6).elements(socket)
+        return elements.map { Set($0.compactMap { IPAddress(packed: $0.key) }) }
     }
 
-    mutating func changeSenders(adding: [IPv4Address], removing: [IPv4Address]) throws {
+    mutating func changeSenders(adding: [IPAddress], removing: [IPAddress]) throws {
+        let nodes = nodes((adding + removing).contains(where: \.isV6) ? .ip6 : .ip)
         try nodeSocket().changeFilter { batch in
-            nodes.add(keys: adding.map(\.key), &batch)
-            nodes.remove(removing.map(\.key), &batch)
+            nodes.add(keys: adding.map(\.packed), &batch)
+            nodes.remove(removing.map(\.packed), &batch)
         }
     }
 
@@ -91,7 +96,7 @@ extension TunnelRows {
                 neighbours[address] = bytes.flatMap { HardwareAddress($0) }
             case .node(let node, let bytes):
                 if let hardware = HardwareAddress(bytes) {
-                    nodes[hardware] = node ?? IPv4Address(0)
+                    nodes[hardware] = node ?? .v4(IPv4Address(0))
                 }
             }
         }

@@ -8,7 +8,7 @@ package struct OperationRunner: Sendable {
     let settings: DataPlaneSettings
     let filters: ContainerFilters
     /// The other nodes with containers, for new rules for tunnels.
-    var nodes: [IPv4Address] = []
+    var nodes: [IPAddress] = []
 
     package init(settings: DataPlaneSettings) {
         self.init(settings: settings, filters: ContainerFilters(settings))
@@ -122,7 +122,7 @@ package struct OperationRunner: Sendable {
             if case .container(let path) = place { .filter(role, filters, path) } else { nil }
         case .addBridge, .addLeg, .addTunnel, .addAddress, .raise,
             .addRoute, .setAnswerRoute, .join, .isolate, .reflect, .stopLearning, .finish,
-            .addDefaultRoute, .remove, .addAnswerRule:
+            .addDefaultRoute, .remove, .addAnswerRule, .ipv6:
             nil
         }
     }

@@ -21,12 +21,12 @@ extension OverlayAction {
                 name,
                 number: number,
                 port: end.port,
-                local: end.mtu == nil ? nil : end.address,
+                local: end.mtu == nil ? end.address.unspecified : end.address,
                 mtu: end.payload,
                 namespace: settings.path(of: .network(network))
             )
         case .addAddress(let own, let interface):
-            return .addAddress(own.address, prefixBits: own.prefixBits, device: interface)
+            return .addAddress(.v4(own.address), prefixBits: own.prefixBits, device: interface)
         case .addRoute(let destination, let router):
             return .addRoute(DeviceChange.Route(to: destination, by: router))
         case .addDefaultRoute(let interface):
@@ -37,6 +37,10 @@ extension OverlayAction {
             var route = DeviceChange.Route(by: router)
             (route.device, route.table) = (interface, Self.answers)
             return .addRoute(route)
+        case .ipv6(.addAddress(let address, let bits, let interface)):
+            return .addAddress(.v6(address), prefixBits: bits, device: interface)
+        case .ipv6(.addDefaultRoute(let interface, let router)):
+            return .addIPv6DefaultRoute(device: interface, by: router)
         case .addAnswerRule(let rule): return .addRule(rule.routing)
         case .raise(let interface): return .raise(interface, alias: nil)
         case .finish(let name, let mark): return .raise(name, alias: mark)
@@ -86,6 +90,7 @@ extension DataPlaneSettings {
         switch table {
         case .gateway: "ip waggle"
         case .tunnels: "ip \(tunnelsTable)"
+        case .tunnels6: "ip6 \(tunnelsTable)"
         case .ports: "ip waggle_ports_\(scope)"
         case .forwarding: "ip waggle_forwarding"
         }
@@ -101,7 +106,7 @@ extension DataPlaneSettings {
     /// Those for tunnels keep the nodes that they have, and get `nodes` in case they were lost.
     ///
     /// Sets have `typeof`: nft 1.1.3 stores a plain `type` in a way that crashes older ones on the same host.
-    func text(of rules: NodeRules, nodes: [IPv4Address]) -> String {
+    func text(of rules: NodeRules, nodes: [IPAddress]) -> String {
         let chains =
             switch rules {
             case .gateway(let gateway): Self.chains(gateway)
@@ -111,8 +116,9 @@ extension DataPlaneSettings {
             }
         let table = "table \(name(of: rules.table))"
         // nft 0.9.8 crashes unless the set comes before the flush.
-        let flush = "\(table) {\nset nodes { typeof ip saddr; }\n}\nflush \(table)\n"
-        let start = rules.table == .tunnels ? flush : removal(of: rules.table)
+        let flush =
+            "\(table) {\nset nodes { typeof \(rules.table == .tunnels6 ? "ip6" : "ip") saddr; }\n}\nflush \(table)\n"
+        let start = rules.table.hasNodes ? flush : removal(of: rules.table)
         return "\(start)\(table) {\n\(chains)\n}\n"
     }
 
@@ -167,28 +173,29 @@ extension DataPlaneSettings {
     /// A container's packet would reach another node with this node's address, so it is dropped
     /// here, also if it comes from a bridge with a node's address as its source. The number of a
     /// frame's network is the fifth to seventh byte after the UDP header.
-    private static func chains(_ tunnels: TunnelGuard, _ nodes: [IPv4Address]) -> String {
+    private static func chains(_ tunnels: TunnelGuard, _ nodes: [IPAddress]) -> String {
         let numbers = tunnels.numbers.map { "\($0)" }.joined(separator: ", ")
-        let nodes = nodes.map { "\($0)" }.joined(separator: ", ")
+        let ip = tunnels.isV6 ? "ip6" : "ip"
+        let nodes = nodes.filter { $0.isV6 == tunnels.isV6 }.map { "\($0)" }.joined(separator: ", ")
         return """
               set nodes {
-                typeof ip saddr
+                typeof \(ip) saddr
                 \(nodes.isEmpty ? "" : "elements = { \(nodes) }")
               }
               chain strangers {
                 counter drop
               }
               chain senders {
-                ip daddr @nodes ip saddr != @nodes goto strangers
-                meta iifkind "bridge" ip saddr @nodes fib saddr . iif oif missing goto strangers
+                \(ip) daddr @nodes \(ip) saddr != @nodes goto strangers
+                meta iifkind "bridge" \(ip) saddr @nodes fib saddr . iif oif missing goto strangers
               }
               chain arriving {
                 type filter hook prerouting priority -300;
                 udp dport \(tunnels.port) goto senders
               }
               chain frames {
-                ip saddr != @nodes goto strangers
-                \(tunnels.address.map { "ip daddr != \($0) goto strangers" } ?? "")
+                \(ip) saddr != @nodes goto strangers
+                \(tunnels.address.map { "\(ip) daddr != \($0) goto strangers" } ?? "")
               }
               chain incoming {
                 type filter hook input priority -300;

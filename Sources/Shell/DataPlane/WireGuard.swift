@@ -52,8 +52,8 @@ enum WireGuard {
             program.input += """
                 [Peer]
                 PublicKey = \(key.text)
-                Endpoint = \(address):\(end.wireGuardPort)
-                AllowedIPs = \(address)/32
+                Endpoint = \(SocketEndpoint(address: address, port: end.wireGuardPort))
+                AllowedIPs = \(address)
                 PersistentKeepalive = 25
 
                 """

@@ -66,7 +66,17 @@ package enum NetworkInterfaces {
     }
 
     /// The MTU of the interface that has the address; nil if none has it.
-    package static func mtu(of address: IPv4Address) throws(SystemError) -> Int? {
+    package static func mtu(of address: IPAddress) throws(SystemError) -> Int? {
+        guard case .v4(let address) = address else {
+            guard let name = try addresses().first(where: { $0.address == address })?.interface
+            else { return nil }
+            // A router may advertise a smaller one than the interface has.
+            return Int(
+                try TextFile.read(path: "/proc/sys/net/ipv6/conf/\(name)/mtu", bytesMax: 32).prefix(
+                    while: \.isNumber
+                )
+            )
+        }
         let result = waggle_mtu_of_address(address.value)
         if result < 0 { throw SystemError("ioctl SIOCGIFCONF", code: -result) }
         return result == 0 ? nil : Int(result)

@@ -4,8 +4,8 @@ import Glibc
 /// A test of the way to another machine, which its kernel or one of its programs answers.
 package enum Probe: Hashable, Sendable {
     case connect(SocketEndpoint)
-    /// A ping in a packet of so many bytes.
-    case echo(IPv4Address, bytes: Int)
+    /// A ping in a packet of so many bytes; those of one run have one family.
+    case echo(IPAddress, bytes: Int)
     case datagram(SocketEndpoint, [UInt8])
 
     package enum Result: Hashable, Sendable {
@@ -24,7 +24,7 @@ package enum Probe: Hashable, Sendable {
     /// `source`: the address to send from; nil lets the kernel choose.
     package static func run(
         _ probes: [Probe],
-        from source: IPv4Address? = nil,
+        from source: IPAddress? = nil,
         milliseconds: UInt64
     ) throws(SystemError) -> [Result] {
         try exchange(probes, from: source, milliseconds: milliseconds).results
@@ -33,7 +33,7 @@ package enum Probe: Hashable, Sendable {
     /// The same, with the beginning of each datagram's reply, by the place of its probe.
     package static func exchange(
         _ probes: [Probe],
-        from source: IPv4Address? = nil,
+        from source: IPAddress? = nil,
         milliseconds: UInt64
     ) throws(SystemError) -> (results: [Result], replies: [Int: [UInt8]]) {
         var replies: [Int: [UInt8]] = [:]
@@ -43,9 +43,12 @@ package enum Probe: Hashable, Sendable {
         var sockets: [Int: ProbeSocket] = [:]
         var pings: ProbeSocket?
         for (place, probe) in probes.enumerated() {
-            if case .echo = probe {
+            if case .echo(let address, _) = probe {
                 guard pings == nil else { continue }
-                let socket = try ProbeSocket(raw: IPPROTO_ICMP, from: source)
+                let socket = try ProbeSocket(
+                    raw: address.isV6 ? IPPROTO_ICMPV6 : IPPROTO_ICMP,
+                    from: source ?? address.unspecified
+                )
                 try poller.add(socket.raw, token: echoToken, for: .read)
                 pings = socket
             } else if let socket = try? ProbeSocket(probe, from: source) {
@@ -81,7 +84,8 @@ package enum Probe: Hashable, Sendable {
                 results[place] = error.map { $0.isRefused ? .refused : .silent } ?? .answered
                 if case .datagram = probes[place] { replies[place] = socket.receive() }
             }
-            for icmp in pings?.packets() ?? [] where icmp.count >= 8 && icmp[0] == 0 {
+            for icmp in pings?.packets() ?? []
+            where icmp.count >= 8 && icmp[0] == (pings?.isV6 == true ? 129 : 0) {
                 let place = Int(icmp[6]) << 8 | Int(icmp[7])
                 if icmp[4...5].elementsEqual(id.bytes), place < probes.count {
                     results[place] = .answered
@@ -97,13 +101,14 @@ package enum Probe: Hashable, Sendable {
         case .connect: break
         case .datagram(_, let bytes): _ = try? Sockets.send(socket.raw, bytes)
         case .echo(let address, let bytes):
-            // The rest is zero, so only the header counts for the checksum.
+            // The rest is zero, so only the header counts for the checksum; for IPv6 the kernel writes it.
             let sum = 0x800 + UInt32(id) + UInt32(number)
             let folded = sum & 0xffff + sum >> 16
             let checksum = ~UInt16(truncatingIfNeeded: folded + folded >> 16)
+            let (header, used): ([UInt8], Int) = address.isV6 ? ([128, 0], 48) : ([8, 0], 28)
             let packet =
-                [8, 0] + checksum.bytes + id.bytes + number.bytes
-                + [UInt8](repeating: 0, count: max(bytes - 28, 0))
+                header + checksum.bytes + id.bytes + number.bytes
+                + [UInt8](repeating: 0, count: max(bytes - used, 0))
             socket.send(packet, to: address)
         }
     }
@@ -114,8 +119,8 @@ package struct ProbeListener: Sendable {
     private let socket: ProbeSocket
 
     /// Listens for datagrams of two bytes to a port that another socket has.
-    package init(port: UInt16) throws(SystemError) {
-        socket = try ProbeSocket(raw: IPPROTO_UDP, from: nil)
+    package init(port: UInt16, like address: IPAddress) throws(SystemError) {
+        socket = try ProbeSocket(raw: IPPROTO_UDP, from: address.unspecified)
         try socket.keepDatagrams(to: port, length: 10)
     }
 
@@ -130,34 +135,40 @@ private final class ProbeSocket: Sendable {
     private static let forceReceiveBuffer: Int32 = 33
 
     private let descriptor: Descriptor
+    /// Then a raw socket gets its packets without the header of IP.
+    let isV6: Bool
 
     var raw: Int32 { descriptor.raw }
 
     private init(
         _ kind: __socket_type,
         _ transport: Int,
-        from source: IPv4Address?
+        from source: IPAddress?
     ) throws(SystemError) {
         let flags = kind.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue
-        let raw = socket(AF_INET, Int32(flags), Int32(transport))
+        let raw = socket(source?.isV6 == true ? AF_INET6 : AF_INET, Int32(flags), Int32(transport))
         if raw < 0 { throw .last("socket") }
         descriptor = Descriptor(owning: raw)
+        isV6 = source?.isV6 == true
         guard let source else { return }
-        let code = unsafe Sockets.withAddress(of: SocketEndpoint(address: .v4(source), port: 0)) {
+        let code = unsafe Sockets.withAddress(of: SocketEndpoint(address: source, port: 0)) {
             unsafe bind(raw, $0, $1)
         }
         if code != 0 { throw .last("bind") }
     }
 
-    private init(_ descriptor: consuming Descriptor) { self.descriptor = descriptor }
+    private init(_ descriptor: consuming Descriptor) {
+        self.descriptor = descriptor
+        isV6 = false
+    }
 
-    convenience init(raw transport: Int, from source: IPv4Address?) throws(SystemError) {
+    convenience init(raw transport: Int, from source: IPAddress?) throws(SystemError) {
         try self.init(SOCK_RAW, transport, from: source)
         var bytes: Int32 = 8 << 20
         unsafe setsockopt(raw, SOL_SOCKET, Self.forceReceiveBuffer, &bytes, 4)
     }
 
-    convenience init(_ probe: Probe, from source: IPv4Address?) throws(SystemError) {
+    convenience init(_ probe: Probe, from source: IPAddress?) throws(SystemError) {
         switch probe {
         case .datagram(let endpoint, _) where source == nil:
             self.init(try Sockets.datagram(connectedTo: endpoint))
@@ -171,8 +182,8 @@ private final class ProbeSocket: Sendable {
         }
     }
 
-    func send(_ bytes: [UInt8], to address: IPv4Address) {
-        _ = unsafe Sockets.withAddress(of: SocketEndpoint(address: .v4(address), port: 0)) {
+    func send(_ bytes: [UInt8], to address: IPAddress) {
+        _ = unsafe Sockets.withAddress(of: SocketEndpoint(address: address, port: 0)) {
             unsafe sendto(raw, bytes, bytes.count, 0, $0, $1)
         }
     }
@@ -184,11 +195,11 @@ private final class ProbeSocket: Sendable {
         return count.map { Array(buffer.prefix($0)) }
     }
 
-    /// The start of each waiting packet of a raw socket, without its IPv4 header.
+    /// The start of each waiting packet of a raw socket, without the header of IP.
     func packets() -> [[UInt8]] {
         var all: [[UInt8]] = []
-        while all.count < 100_000, let packet = receive(), packet.count >= 20 {
-            all.append(Array(packet.dropFirst(Int(packet[0] & 0xf) * 4)))
+        while all.count < 100_000, let packet = receive(), packet.count >= 8 {
+            all.append(isV6 ? packet : Array(packet.dropFirst(Int(packet[0] & 0xf) * 4)))
         }
         return all
     }
@@ -197,7 +208,8 @@ private final class ProbeSocket: Sendable {
     func keepDatagrams(to port: UInt16, length: UInt32) throws(SystemError) {
         // Classic BPF: load the header's length, compare the port and the length, accept or drop.
         let program: [(code: UInt16, yes: UInt8, no: UInt8, value: UInt32)] = [
-            (0xb1, 0, 0, 0), (0x48, 0, 0, 2), (0x15, 0, 3, UInt32(port)), (0x48, 0, 0, 4),
+            (isV6 ? 0x01 : 0xb1, 0, 0, 0), (0x48, 0, 0, 2), (0x15, 0, 3, UInt32(port)),
+            (0x48, 0, 0, 4),
             (0x15, 0, 1, length), (0x06, 0, 0, 80), (0x06, 0, 0, 0),
         ]
         let code = unsafe program.withUnsafeBytes { steps in

@@ -5,9 +5,9 @@ import Base
 struct PeerPaths: Sendable {
     private(set) var networks: [OverlayID: PeerRows] = [:]
     /// Nil while no rules keep frames out.
-    private var senders: Set<IPv4Address>?
+    private var senders: Set<IPAddress>?
     private var areSendersOutdated = true
-    private var keyed: Set<IPv4Address> = []
+    private var keyed: Set<IPAddress> = []
     /// The networks that `open` has changed, for `close`.
     private var touched: [OverlayID] = []
 

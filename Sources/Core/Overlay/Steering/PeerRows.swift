@@ -5,12 +5,12 @@ struct PeerRows: Sendable {
     /// All that the wanted rows follow from.
     struct Source: Equatable {
         let network: OverlayNetwork
-        let node: IPv4Address
+        let node: IPAddress
         /// Nil until the network's table has arrived; the rows stay meanwhile.
         let peers: [OverlayPeer]?
         /// The interfaces of this node, which keep their addresses whatever other nodes say.
         let own: [ContainerLeg]
-        let spared: Set<IPv4Address>
+        let spared: Set<IPAddress>
     }
 
     private(set) var source: Source
@@ -25,9 +25,11 @@ struct PeerRows: Sendable {
     init(_ source: Source) { self.source = source }
 
     /// The other nodes that have rows, or will.
-    var nodes: [IPv4Address] {
+    var nodes: [IPAddress] {
         // Unordered: the caller makes a set of them.
-        [wanted, shown ?? [:]].flatMap(\.values).flatMap(\.nodes.values).filter { $0.value != 0 }
+        [wanted, shown ?? [:]].flatMap(\.values).flatMap(\.nodes.values).filter {
+            !$0.isUnspecified
+        }
     }
 
     /// Whether the address is on a node whose silence says nothing about its tasks.
@@ -63,7 +65,8 @@ struct PeerRows: Sendable {
             var rows = TunnelRows()
             // Of several with one address the last one counts.
             for peer in (kept + (new.peers ?? [])).reversed()
-            where peer.node != new.node && subnet.contains(.v4(peer.address))
+            where peer.node != new.node && peer.node.isV6 == new.node.isV6
+                && subnet.contains(.v4(peer.address))
                 && !addresses.contains(peer.address) && !hardware.contains(peer.hardware)
                 && rows.neighbours[peer.address] == nil
                 && rows.nodes[peer.hardware, default: peer.node] == peer.node
@@ -91,7 +94,7 @@ struct PeerRows: Sendable {
     }
 
     /// `isOpen`: whether packets pass to a node and back.
-    mutating func findReached(through isOpen: (IPv4Address) -> Bool) {
+    mutating func findReached(through isOpen: (IPAddress) -> Bool) {
         guard let shown else { return }
         // Unordered: the result is a set.
         let peers = shown.flatMap { name, rows in
@@ -110,7 +113,7 @@ extension TunnelRows {
         }
     }
 
-    fileprivate func node(of address: IPv4Address) -> IPv4Address? {
+    fileprivate func node(of address: IPv4Address) -> IPAddress? {
         neighbours[address].flatMap { nodes[$0] }
     }
 

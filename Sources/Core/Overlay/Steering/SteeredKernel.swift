@@ -3,8 +3,8 @@ package import Base
 /// The parts of the kernel that decide where packets go; a call may take long, or fail.
 package protocol SteeredKernel {
     /// The nodes whose frames this one accepts; nil without the rules for that.
-    mutating func senders() throws -> Set<IPv4Address>?
-    mutating func changeSenders(adding: [IPv4Address], removing: [IPv4Address]) throws
+    mutating func senders() throws -> Set<IPAddress>?
+    mutating func changeSenders(adding: [IPAddress], removing: [IPAddress]) throws
     /// The rows of those of the tunnels that are complete.
     mutating func rows(of tunnels: [String], in network: OverlayID) throws -> [String: TunnelRows]
     /// A failure may leave any of the changes undone.
@@ -24,7 +24,7 @@ package protocol SteeredKernel {
 /// A row of a tunnel; nil removes it.
 package enum RowChange: Hashable, Sendable {
     /// The node that has a hardware address.
-    case node(IPv4Address?, of: HardwareAddress)
+    case node(IPAddress?, of: HardwareAddress)
     /// What containers hear that ask for an address's hardware address.
     case neighbour(IPv4Address, HardwareAddress?)
 }
@@ -38,7 +38,7 @@ package struct SteeringNews: Sendable {
     /// The addresses of tasks that the networks' tables no longer have.
     package var gone: [OverlayID: Set<IPv4Address>] = [:]
     /// The nodes whose keys WireGuard has now.
-    package var keyed: Set<IPv4Address>?
+    package var keyed: Set<IPAddress>?
 
     /// Nothing has happened.
     package init() {}
@@ -47,7 +47,8 @@ package struct SteeringNews: Sendable {
     package mutating func note(_ step: OverlayPlan.Step) -> Bool {
         let places = step.operations.compactMap { operation -> OverlayPlace? in
             switch operation.action {
-            case .loadRules(.tunnels), .removeRules(.tunnels), .loadFilter: operation.place
+            case .loadRules(.tunnels), .removeRules(.tunnels), .removeRules(.tunnels6), .loadFilter:
+                operation.place
             case .addTunnel(_, _, _, let id), .removeNamespace(let id): .network(id)
             // A port takes rows of its bridge along.
             case .remove: operation.place == .node ? nil : operation.place

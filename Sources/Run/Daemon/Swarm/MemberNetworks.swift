@@ -158,10 +158,14 @@ final class MemberNetworks: Sendable {
         tasks.names.declareServices()
     }
 
+    private var publishedBlocks: [CIDR] {
+        environment.overlay.value.published(beside: node.member?.host)
+    }
+
     private func readPublishedAddresses() {
         guard let all = try? NetworkInterfaces.addresses() else { return }
         let own = OwnAddress.outer(all, first: node.member?.host)
-        let blocks = environment.overlay.value.publish
+        let blocks = publishedBlocks
         published.withLock {
             $0 = own.filter { address in blocks.contains { $0.contains(address) } }
         }
@@ -178,7 +182,7 @@ final class MemberNetworks: Sendable {
     }
 
     private func followTunnel() async throws {
-        guard case .v4(let address) = node.member?.tunnel,
+        guard let address = node.member?.tunnel,
             let port = node.orders.value.swarm?.vxlanPort
         else { return }
         try await plane.setTunnel(address: address, port: UInt16(clamping: port))
@@ -216,7 +220,7 @@ final class MemberNetworks: Sendable {
 
     /// Lets published ports answer on this node.
     private func join(_ mesh: RoutingMesh?) async throws {
-        let (addresses, tables) = (environment.overlay.value.publish, plane.tables)
+        let (addresses, tables) = (publishedBlocks, plane.tables)
         if mesh == tables.mesh, addresses == tables.publishedAt { return }
         readPublishedAddresses()
         _ = await plane.setMesh(mesh, publishedAt: addresses)
@@ -345,9 +349,8 @@ final class MemberNetworks: Sendable {
 extension OverlayPeer {
     /// Returns nil for a record that no container can have.
     fileprivate init?(_ record: PeerRecord) {
-        guard case .v4(let node) = record.tunnelAddress,
-            let hardware = HardwareAddress(record.hardwareAddress)
+        guard let hardware = HardwareAddress(record.hardwareAddress)
         else { return nil }
-        self.init(address: record.address, hardware: hardware, node: node)
+        self.init(address: record.address, hardware: hardware, node: record.tunnelAddress)
     }
 }

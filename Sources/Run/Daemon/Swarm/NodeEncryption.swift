@@ -32,15 +32,11 @@ final class NodeEncryption: Sendable {
         description.wireGuard = nil
         description.wireGuardProblem = problem
         guard let key, let address else { return }
-        if address.isV6 {
-            description.wireGuardProblem = "its data path address is not IPv4"
-        } else {
-            description.wireGuard = (key.text, "\(address)")
-        }
+        description.wireGuard = (key.text, "\(address)")
     }
 
     /// Gives the data plane the keys, unless it has them; the tools may be installed at any time.
-    func prepare(peers: @escaping @Sendable () -> [IPv4Address: WireGuardKey]) async {
+    func prepare(peers: @escaping @Sendable () -> [IPAddress: WireGuardKey]) async {
         if plane.tables.encryption != nil { return }
         let stored = Self.stored(in: folder)
         do {

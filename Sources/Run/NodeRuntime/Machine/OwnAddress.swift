@@ -7,14 +7,14 @@ package enum OwnAddress {
     /// every host.
     private static let innerInterfaces = [
         "cali", "cilium", "cni", "docker", "flannel", "incusbr", "kube-", "lxcbr", "lxdbr",
-        "nerdctl", "podman", "vboxnet", "veth", "virbr", "vmnet", "weave",
+        "nerdctl", "podman", "vboxnet", "veth", "virbr", "vmnet", "waggle", "weave",
     ]
 
     /// The lasting addresses at which other machines may reach this one.
     package static func outer(_ addresses: [InterfaceAddress], first: IPAddress?) -> [IPAddress] {
         let others = addresses.filter { own in
             own.isLasting && !own.address.isLinkLocal && own.address != first
-                && !(innerInterfaces + ["br-", "waggle"]).contains(where: own.interface.hasPrefix)
+                && !(innerInterfaces + ["br-"]).contains(where: own.interface.hasPrefix)
         }
         return ((first.map { [$0] } ?? []) + others.map(\.address).sorted()).filter {
             !$0.isLoopback
@@ -70,6 +70,26 @@ package enum OwnAddress {
             addresses: (try? NetworkInterfaces.addresses()) ?? [],
             routes: NetworkInterfaces.defaultRoutes()
         )
+    }
+
+    /// The same within the family of the address that the node has had.
+    static func find(like old: IPAddress?, toward managers: [SocketEndpoint]) -> IPAddress? {
+        let isV6 = old?.isV6 == true
+        let found = find(
+            isV4Only: !isV6,
+            seeds: managers.filter { $0.address.isV6 == isV6 }.map { .address($0) }
+        )
+        return found.flatMap { $0.isV6 == isV6 ? lasting(for: $0, preferring: old) : nil }
+    }
+
+    /// Replaces a temporary IPv6 address, which the kernel prefers as a source, by another of its subnet.
+    static func lasting(for source: IPAddress, preferring old: IPAddress? = nil) -> IPAddress {
+        guard source.isV6, let subnet = CIDR(around: source, prefixBits: 64),
+            let all = try? NetworkInterfaces.addresses()
+        else { return source }
+        let lasting = all.filter { $0.isLasting && subnet.contains($0.address) }.map(\.address)
+        return [old, source].compactMap(\.self).first(where: lasting.contains) ?? lasting.first
+            ?? source
     }
 
     /// The container interface that has this address; nil for other interfaces.

@@ -23,7 +23,7 @@ struct PeerProbes: Sendable {
 
     let tables: OverlayTables
     private let monitor: PathMonitor?
-    private let listeners: [(key: Heard, port: UInt16, listener: ProbeListener?)]
+    private let listeners: [(key: Heard, port: UInt16, sockets: [ProbeListener])]
 
     init(_ monitor: PathMonitor?) {
         self.monitor = monitor
@@ -32,7 +32,11 @@ struct PeerProbes: Sendable {
         if let port = monitor?.vxlanPort {
             ports += [(\.isHeardOnDataPort, port), (\.isHeardOnWireGuardPort, port &- 1)]
         }
-        listeners = ports.map { ($0, $1, try? ProbeListener(port: $1)) }
+        // A node's two addresses may be of different families.
+        let families = ["0.0.0.0", "::"].compactMap { IPAddress($0) }
+        listeners = ports.map { key, port in
+            (key, port, families.compactMap { try? ProbeListener(port: port, like: $0) })
+        }
     }
 
     /// The results by the nodes' numbers; this node's own has only its published port.
@@ -52,8 +56,9 @@ struct PeerProbes: Sendable {
         await marks
         // The others send for as long.
         try? await Task.sleep(until: end)
-        for (key, port, listener) in listeners {
-            guard let heard = listener?.datagrams(),
+        for (key, port, sockets) in listeners {
+            let heard = sockets.flatMap { $0.datagrams() }
+            guard !sockets.isEmpty,
                 order.own.map({ address(of: $0, port) != nil }) ?? true
             else { continue }
             for peer in order.peers where address(of: peer, port) != nil {
@@ -76,8 +81,8 @@ struct PeerProbes: Sendable {
         [UInt8(truncatingIfNeeded: number >> 8), UInt8(truncatingIfNeeded: number)]
     }
 
-    private func address(of peer: ExaminedPeer, _ port: UInt16) -> IPv4Address? {
-        IPv4Address(port == SwarmGossip.port ? peer.address : peer.dataPathAddress)
+    private func address(of peer: ExaminedPeer, _ port: UInt16) -> IPAddress? {
+        IPAddress(port == SwarmGossip.port ? peer.address : peer.dataPathAddress)
     }
 
     private func sendMarks(_ order: NodeExaminer.Order) async {
@@ -85,7 +90,7 @@ struct PeerProbes: Sendable {
             for (_, port, _) in listeners {
                 let probes = order.peers.compactMap { address(of: $0, port) }.map {
                     Probe.datagram(
-                        SocketEndpoint(address: .v4($0), port: port),
+                        SocketEndpoint(address: $0, port: port),
                         Self.mark(order.number)
                     )
                 }
@@ -99,7 +104,7 @@ struct PeerProbes: Sendable {
     }
 
     /// Runs probes from the node's own namespace; empty if that is not possible.
-    static func run(_ probes: [Probe], from source: IPv4Address? = nil) async -> [Probe.Result] {
+    static func run(_ probes: [Probe], from source: IPAddress? = nil) async -> [Probe.Result] {
         await onThread { (try? Probe.run(probes, from: source, milliseconds: milliseconds)) ?? [] }
     }
 
@@ -145,7 +150,7 @@ struct PeerProbes: Sendable {
         guard let monitor else { return [] }
         var paths: [(peer: Int, probe: PathProbe)] = []
         for peer in peers {
-            guard let node = IPv4Address(peer.dataPathAddress) else { continue }
+            guard let node = IPAddress(peer.dataPathAddress) else { continue }
             let mesh = IPv4Address(peer.meshAddress).flatMap {
                 tables.knows($0, on: node) ? $0 : nil
             }

@@ -53,7 +53,7 @@ package enum DeviceChange: Hashable, Sendable {
         String,
         number: UInt32,
         port: UInt16,
-        local: IPv4Address?,
+        local: IPAddress,
         mtu: Int,
         namespace: String
     )
@@ -63,8 +63,9 @@ package enum DeviceChange: Hashable, Sendable {
     case raise(String, alias: String?)
     case join(String, bridge: String)
     case setPort(String, PortOption, isOn: Bool)
-    case addAddress(IPv4Address, prefixBits: Int, device: String)
+    case addAddress(IPAddress, prefixBits: Int, device: String)
     case addRoute(Route)
+    case addIPv6DefaultRoute(device: String, by: IPv6Address?)
     /// Adds a rule, unless it is there.
     case addRule(Rule)
     /// Removes a route; a missing route is no error.
@@ -84,6 +85,7 @@ package enum DeviceChange: Hashable, Sendable {
         case .setPort(let name, let option, _): "set \(option) of \(name)"
         case .addAddress(let address, let bits, let device): "add \(address)/\(bits) to \(device)"
         case .addRoute(let route): "add the route to \(route.destination.map { "\($0)" } ?? "all")"
+        case .addIPv6DefaultRoute: "add the default route for IPv6"
         case .addRule(let rule): "add routing rule \(rule.priority)"
         case .removeRoute: "remove a route"
         case .removeRule(let rule): "remove routing rule \(rule.priority)"

@@ -44,6 +44,7 @@ private enum Number {
         static let learning: UInt16 = 7
         static let proxy: UInt16 = 11
         static let port: UInt16 = 15
+        static let local6: UInt16 = 17
     }
 
     enum Address {
@@ -77,6 +78,7 @@ private enum Number {
     }
 
     static let version4: UInt8 = 2
+    static let version6: UInt8 = 10
     /// `NLM_F_CREATE` and `NLM_F_EXCL`.
     static let new = NetlinkMessages.Flags(rawValue: 0x600)
 }
@@ -127,7 +129,7 @@ extension NetlinkSocket {
                     data.put(Number.Tunnel.port, native: port.bigEndian)
                     data.put(Number.Tunnel.learning, native: UInt8(0))
                     data.put(Number.Tunnel.proxy, native: UInt8(1))
-                    if let local { data.put(Number.Tunnel.local, local.value) }
+                    data.put(local.isV6 ? Number.Tunnel.local6 : Number.Tunnel.local, local.packed)
                 }
             }
             _ = namespace.raw
@@ -151,6 +153,20 @@ extension NetlinkSocket {
         case .addRoute(let route):
             let flags = route.table == nil ? Number.new : [.create, .replace]
             try send(Number.Message.route, flags, route)
+        case .addIPv6DefaultRoute(let device, let router):
+            let number = try number(of: device)
+            try send { batch in
+                batch.add(Number.Message.route, .create) { message in
+                    message.append(
+                        [Number.version6, 0, 0, 0, 0, Number.Route.boot, 0, Number.Route.unicast][
+                            ...
+                        ]
+                    )
+                    message.append(UInt32(0))
+                    message.put(Number.Route.device, native: number)
+                    if let router { message.put(Number.Route.router, router.bytes) }
+                }
+            }
         case .removeRoute(let route): try send(Number.Message.removedRoute, [], route)
         case .addRule(let rule): try send(Number.Message.rule, Number.new, rule)
         case .removeRule(let rule): try send(Number.Message.removedRule, [], rule)
@@ -180,17 +196,18 @@ extension NetlinkSocket {
         }
     }
 
-    private func add(_ address: IPv4Address, _ bits: Int, to device: String) throws(NetlinkRefusal)
-    {
+    private func add(_ address: IPAddress, _ bits: Int, to device: String) throws(NetlinkRefusal) {
         let number = try number(of: device)
         try send { batch in
             batch.add(Number.Message.address, Number.new) { message in
-                message.append([Number.version4, UInt8(bits), 0, 0][...])
+                message.append(
+                    [address.isV6 ? Number.version6 : Number.version4, UInt8(bits), 0, 0][...]
+                )
                 message.append(number)
-                message.put(Number.Address.local, address.value)
-                message.put(Number.Address.peer, address.value)
+                message.put(Number.Address.local, address.packed)
+                message.put(Number.Address.peer, address.packed)
                 // Smaller subnets have no broadcast address (RFC 3021).
-                guard bits <= 30 else { return }
+                guard case .v4(let address) = address, bits <= 30 else { return }
                 message.put(Number.Address.broadcast, address.value | UInt32.max >> bits)
             }
         }

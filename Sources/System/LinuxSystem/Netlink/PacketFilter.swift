@@ -42,7 +42,13 @@ extension NetlinkSocket {
     }
 }
 
-/// A map or a set of nftables in a table of the family `ip`.
+/// The family of a table of nftables.
+package enum FilterFamily: UInt8, Sendable {
+    case ip = 2
+    case ip6 = 10
+}
+
+/// A map or a set of nftables.
 package struct FilterMap: Sendable {
     /// The value of an element.
     package enum Value: Sendable {
@@ -56,8 +62,10 @@ package struct FilterMap: Sendable {
 
     let table: String
     let name: String
+    private let family: FilterFamily
 
-    package init(table: String, name: String) {
+    package init(table: String, name: String, family: FilterFamily = .ip) {
+        self.family = family
         self.table = table
         self.name = name
     }
@@ -89,7 +97,8 @@ package struct FilterMap: Sendable {
         let parts: [NetlinkPart]
         do throws(NetlinkRefusal) {
             parts = try socket.send { batch in
-                batch.add(Number.tables, Number.getElements, .dump) { message in
+                batch.add(Number.tables, Number.getElements, .dump, family: family.rawValue) {
+                    message in
                     message.put(1, table)
                     message.put(2, name)
                 }
@@ -139,7 +148,7 @@ package struct FilterMap: Sendable {
     ) {
         for start in stride(from: 0, to: elements.count, by: Self.elementsMax) {
             let part = elements[start..<min(start + Self.elementsMax, elements.count)]
-            batch.add(Number.tables, kind, flags) { message in
+            batch.add(Number.tables, kind, flags, family: family.rawValue) { message in
                 message.put(1, table)
                 message.put(2, name)
                 message.nest(3) { list in

@@ -24,7 +24,7 @@ package enum TunnelRow: Hashable, Sendable, CustomStringConvertible {
     /// The hardware address that an address has; nil removes the row.
     case neighbour(IPv4Address, [UInt8]?)
     /// The node behind a hardware address, for the tunnel and for its bridge; nil removes the rows.
-    case node(IPv4Address?, of: [UInt8])
+    case node(IPAddress?, of: [UInt8])
 
     package var description: String {
         switch self {
@@ -63,10 +63,11 @@ package enum TunnelRow: Hashable, Sendable, CustomStringConvertible {
             message.append(UInt8(0))
             let (address, hardware) =
                 switch self {
-                case .neighbour(let address, let hardware): (address as IPv4Address?, hardware)
+                case .neighbour(let address, let hardware):
+                    (IPAddress.v4(address) as IPAddress?, hardware)
                 case .node(let node, let hardware): (node, hardware as [UInt8]?)
                 }
-            if let address { message.put(Number.rowAddress, address.value) }
+            if let address { message.put(Number.rowAddress, address.packed) }
             if let hardware { message.put(Number.rowHardware, hardware) }
         }
     }
@@ -106,7 +107,7 @@ extension NetlinkSocket {
         func read(
             _ messages: [NetlinkPart],
             isPermanent: Bool
-        ) -> [(hardware: [UInt8], address: IPv4Address?)] {
+        ) -> [(hardware: [UInt8], address: IPAddress?)] {
             messages.compactMap { message in
                 let state = UInt16(message.bytes.number(at: 4, bytes: 2) ?? 0)
                 let kind = state & (Number.isPermanent | Number.hasNoTimer)
@@ -115,7 +116,7 @@ extension NetlinkSocket {
                     let hardware = message.after(8)[Number.rowHardware]
                 else { return nil }
                 let address = message.after(8)[Number.rowAddress]
-                return (Array(hardware), address.map { IPv4Address($0.bigEndian) })
+                return (Array(hardware), address.flatMap { IPAddress(packed: $0) })
             }
         }
         let neighbours = read(try dump(Number.getRows, words: 3), isPermanent: true)
@@ -126,7 +127,13 @@ extension NetlinkSocket {
                 }
             }
         }
-        return neighbours.compactMap { row in row.address.map { .neighbour($0, row.hardware) } }
+        return neighbours.compactMap { row -> TunnelRow? in
+            if case .v4(let address)? = row.address {
+                .neighbour(address, row.hardware)
+            } else {
+                nil
+            }
+        }
             + Dictionary(grouping: read(nodes, isPermanent: false), by: \.hardware).map {
                 .node($1.count == 2 ? $1.compactMap(\.address).first : nil, of: $0)
             }

@@ -123,9 +123,13 @@ package struct WatchedTables: Sendable {
 
 extension NetlinkSocket {
     /// How many packets the first counter of a chain has seen; 0 if there is none.
-    package func packets(in chain: String, of table: String) throws(NetlinkRefusal) -> Int {
+    package func packets(
+        in chain: String,
+        of table: String,
+        _ family: FilterFamily = .ip
+    ) throws(NetlinkRefusal) -> Int {
         try send { batch in
-            batch.add(Number.tables, Number.getRule, .dump) { message in
+            batch.add(Number.tables, Number.getRule, .dump, family: family.rawValue) { message in
                 message.put(1, table)
                 message.put(2, chain)
             }

@@ -1,0 +1,34 @@
+package import Base
+
+/// What an operation does for IPv6, which overlay networks themselves do not have.
+package enum IPv6Action: Hashable, Sendable {
+    case addAddress(IPv6Address, prefixBits: Int, interface: String)
+    case addDefaultRoute(interface: String, by: IPv6Address?)
+
+    /// Leaves an interface with this address and without routes, whatever it had.
+    ///
+    /// The address has one owner, and the search for a second would lose the first connection.
+    static func enabling(
+        _ interface: String,
+        as address: IPv6Address,
+        prefixBits: Int
+    ) -> [OverlayAction] {
+        [disabling(interface)]
+            + ["accept_dad", "accept_ra", "disable_ipv6"].map {
+                .set(.ipv6($0, of: interface, "0"))
+            }
+            + [.ipv6(.addAddress(address, prefixBits: prefixBits, interface: interface))]
+    }
+
+    /// Removes the interface's addresses and routes.
+    static func disabling(_ interface: String) -> OverlayAction {
+        .set(.ipv6("disable_ipv6", of: interface, "1"))
+    }
+}
+
+extension KernelSetting {
+    /// The interface may be gone by now.
+    static func ipv6(_ name: String, of interface: String, _ value: String) -> KernelSetting {
+        KernelSetting("ipv6/conf/\(interface)/\(name)", value, isOptional: true)
+    }
+}
