@@ -174,7 +174,7 @@ struct NodeSteps: Sendable {
             try SwarmAddress(request, configured: settings.advertise ?? standard)
         }
         // Wrong addresses are refused before the swarm knows the node.
-        _ = try addresses(SwarmAddress.standardListener)
+        let family = try addresses(SwarmAddress.standardListener).family
         // So is a full disk: each attempt would leave a dead node, with an address on `ingress`.
         if let problem = DiskSpace.problem(of: folder.stateDirectory) {
             throw NodeFault(.failed, complaint: problem)
@@ -184,6 +184,7 @@ struct NodeSteps: Sendable {
             managers: request.remoteAddresses,
             token: request.token,
             availability: request.availability,
+            family: family,
             within: Self.joinTimeout
         )
         let own = IPAddress(joined.address).map {

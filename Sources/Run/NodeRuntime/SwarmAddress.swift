@@ -38,6 +38,11 @@ package struct SwarmAddress {
         try self.init(new, configured: configured)
     }
 
+    /// Nil while the address is still to be found.
+    var family: String? {
+        dataPath?.family ?? (advertised.address.isUnspecified ? nil : advertised.address.family)
+    }
+
     func member(_ identity: NodeIdentity) -> Member {
         var member = Member(identity: identity, role: identity.role, address: "\(advertised)")
         (member.listen, member.dataPath) = (listen, dataPath)

@@ -27,12 +27,14 @@ package enum JoinCall {
     /// Asks managers for a place in their swarm until one gives it.
     ///
     /// `managers`: addresses such as `10.0.0.1:2377`. `limit`: the time for all attempts.
+    /// `family`: that of the node's data path address; nil if that is the one which reaches the manager.
     ///
     /// Throws: `JoinFault`, which says what to do.
     package static func join(
         managers: [String],
         token: String,
         availability: NodeSpec.Availability = .active,
+        family: String? = nil,
         within limit: Duration
     ) async throws -> JoinedNode {
         guard let digest = JoinToken(token) else { throw JoinFault.token }
@@ -43,7 +45,9 @@ package enum JoinCall {
         request.token = token
         request.availability = availability
         return try await ask(managers, within: limit) { [request] call throws(JoinFault) in
-            try call.join(request, digest, key)
+            var request = request
+            request.family = family ?? call.endpoint.address.family
+            return try call.join(request, digest, key)
         }
     }
 

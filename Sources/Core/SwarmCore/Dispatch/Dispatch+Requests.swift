@@ -113,6 +113,9 @@ extension Dispatch {
         if let node = state.node(requesting: request.request) {
             return put(.send(id, .joined(grant(node.id, node.certificate.certificate))))
         }
+        if let reason = state.refusal(ofFamily: request.family) {
+            return refuse(id, .invalid, reason)
+        }
         let node: NodeID = idGenerator.next()
         let role = isManager ? NodeRole.manager : .worker
         sign(.join(request, node, role), request.request, node, role, on: id)

@@ -1,4 +1,4 @@
-import Base
+package import Base
 
 /// What all nodes know of one of them.
 package struct NodePeer: Hashable, Sendable {
@@ -42,10 +42,39 @@ extension ClusterState {
         return best.mapValues(\.peer)
     }
 
+    /// Why a node with a data path address of this family cannot join: a tunnel has one family.
+    func refusal(ofFamily family: String) -> String? {
+        let families = managers.compactMap { node in
+            node.description?.dataPathAddress.flatMap { IPAddress($0)?.family }
+        }
+        guard let wanted = families.first, family != "", !families.contains(family) else {
+            return nil
+        }
+        return
+            "the swarm's overlay networks run over \(wanted), and this node's data path address is not \(wanted); join with --advertise-addr or --data-path-addr set to an \(wanted) address"
+    }
+
     /// The nodes that differ from the known ones.
     func peers(after known: [String: NodePeer]) -> [NodePeer] {
         let peers = peers
         return Set(known.keys).union(peers.keys).sorted().filter { known[$0] != peers[$0] }
             .map { peers[$0] ?? NodePeer(address: $0) }
+    }
+}
+
+extension Assignment {
+    /// The nodes that an earlier version has let join with another family than that of this address.
+    package func familyProblem(at own: IPAddress) -> Problem? {
+        // Unordered: not these, which are in the order of their addresses.
+        let others = peers.map(\.value).filter {
+            $0.presence != .down && IPAddress($0.address)?.isV6 == !own.isV6
+        }
+        if others.isEmpty { return nil }
+        return Problem(
+            .path,
+            "containers cannot reach those on \(others.prefix(10).map(\.name).joined(separator: ", ")): this node's data path address is \(own.family), and theirs is not",
+            fix:
+                "let the nodes of one family leave, and join again with a --data-path-addr of the other"
+        )
     }
 }

@@ -87,6 +87,8 @@ package struct JoinRequest: Hashable, Sendable {
     package var request: [UInt8] = []
     package var token = ""
     package var availability = NodeSpec.Availability.active
+    /// That of its data path address, such as `IPv6`; empty from earlier versions.
+    package var family = ""
 
     package init() {}
 }

@@ -70,6 +70,11 @@ final class MemberNetworks: Sendable {
             guard case .port(let port) = taken.subject else { continue }
             all.append(Problem(.port, taken.complaint, port: port.number))
         }
+        if let own = node.member?.tunnel,
+            let mix = node.orders.value.assignment?.familyProblem(at: own)
+        {
+            all.append(mix)
+        }
         return all + paths.problems + tasks.gates.problems.map { Problem(.gate, $0) }
     }
 

@@ -147,6 +147,7 @@ extension JoinRequest: WireMessage {
         coder.bytes(1, &request)
         coder.text(2, &token)
         coder.kind(3, &availability)
+        coder.text(4, &family)
     }
 }
 
