@@ -157,7 +157,8 @@ package struct TaskPlan: Sendable {
 
     /// The addresses of its hostname in `/etc/hosts`.
     package var ownAddresses: [IPAddress] {
-        attachments.filter { !$0.network.spec.isIngress }.flatMap(\.addresses).map(\.address)
+        attachments.filter { !$0.network.spec.isIngress }.flatMap(\.addresses).map(\.address).filter
+        { !$0.isV6 }
     }
 
     /// The ids of those networks in gossip, by their names.
@@ -218,12 +219,7 @@ package struct TaskPlan: Sendable {
             var endpoint = EndpointRequest(network: domain, name: name)
             endpoint.id = "\(task.id).\(network.id)"
             endpoint.tie = .sandbox(sandboxName)
-            for address in addresses {
-                switch address.address {
-                case .v4(let own): endpoint.ip = own
-                case .v6(let own): endpoint.ip6 = own
-                }
-            }
+            for case .v4(let own) in addresses.map(\.address) { endpoint.ip = own }
             let container = standalone?.container ?? task.status.container?.id ?? ""
             if NameRule.isContainerID(container) { endpoint.containerID = container }
             var aliases = [hostname].filter(NameRule.isName)

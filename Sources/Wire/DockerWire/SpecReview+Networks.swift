@@ -80,9 +80,12 @@ extension SpecReview {
 extension NetworkSpec {
     /// Warnings about the options that the overlay driver ignores.
     var ignoredOptions: [String] {
-        guard isOverlay, let options = driver?.options else { return [] }
+        guard isOverlay else { return [] }
+        let options = driver?.options ?? Labels()
+        let subnets = (ipam?.configs ?? []).map(\.subnet).filter { $0.contains(":") }.prefix(20).map
+        { "the subnet \($0.prefix(64)) has no effect: overlay networks have only IPv4" }
         let isDenied = ["false", "0", "no"].contains(options[Self.encryptedOption]?.lowercased())
-        return options.warnings(besides: [Self.encryptedOption, Self.mtuOption])
+        return subnets + options.warnings(besides: [Self.encryptedOption, Self.mtuOption])
             + (isDenied
                 ? ["the network is encrypted: the option's value is ignored, as in Docker"] : [])
     }
