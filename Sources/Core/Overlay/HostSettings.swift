@@ -32,6 +32,10 @@ package struct HostSettings: Hashable, Sendable {
     package static let neighbourLimits = [8192, 49152, 65536].enumerated().map {
         KernelSetting.tuning("ipv4/neigh/default/gc_thresh\($0 + 1)", "\($1)")
     }
+    /// The same for IPv6, while containers have that.
+    package static let neighbourLimits6 = neighbourLimits.map {
+        KernelSetting.tuning("ipv6\($0.name.dropFirst(4))", $0.value)
+    }
 
     /// Whether `net.ipv4.ip_forward` is on.
     package var isForwarding = false
@@ -69,8 +73,10 @@ package struct HostSettings: Hashable, Sendable {
     }
 
     /// The limits that are lower than they should be.
-    var neighbourSettings: [KernelSetting] {
-        Self.neighbourLimits.filter { neighbours[$0.name] ?? .max < Int($0.value) ?? 0 }
+    func neighbourSettings(hasIPv6: Bool) -> [KernelSetting] {
+        (Self.neighbourLimits + (hasIPv6 ? Self.neighbourLimits6 : [])).filter {
+            neighbours[$0.name] ?? .max < Int($0.value) ?? 0
+        }
     }
 
     /// Makes the change that the kernel shows after the setting was written.

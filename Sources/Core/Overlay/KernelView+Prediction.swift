@@ -6,6 +6,7 @@ extension KernelView {
     /// So a plan for the next change needs no look at the kernel, as long as everything succeeds.
     package mutating func apply(_ operation: OverlayOperation) {
         let place = operation.place
+        if place == .node { ipv6?.apply(operation.action) }
         switch operation.action {
         case .addNamespace(let id):
             networks[id] = [:]

@@ -22,6 +22,8 @@ package struct KernelView: Hashable, Sendable {
     /// Nil unless firewalld runs.
     package var zones: FirewallZones?
     package var host = HostSettings()
+    /// Nil while containers neither have nor need a way out by IPv6.
+    package var ipv6: IPv6Host?
     /// Whether packets within a bridge pass the rules for forwarded ones, as dockerd needs it.
     package var isFilteringBridges = false
 
@@ -77,6 +79,7 @@ package enum NodeRules: Hashable, Sendable {
     case tunnels(TunnelGuard)
     case ports(PublishedPorts)
     case forwarding(ForwardingLimit)
+    case outbound(OutboundRules)
 
     package enum Table: CaseIterable, Sendable {
         case gateway
@@ -84,6 +87,7 @@ package enum NodeRules: Hashable, Sendable {
         case tunnels6
         case ports
         case forwarding
+        case outbound
 
         /// Whether it has a set of nodes, whose elements belong to `Steering`.
         package var hasNodes: Bool { self == .tunnels || self == .tunnels6 }
@@ -95,6 +99,7 @@ package enum NodeRules: Hashable, Sendable {
         case .tunnels(let rules): rules.isV6 ? .tunnels6 : .tunnels
         case .ports: .ports
         case .forwarding: .forwarding
+        case .outbound: .outbound
         }
     }
 }
@@ -133,6 +138,9 @@ package struct NetworkDevice: Hashable, Sendable {
     /// Empty for anything but a tunnel.
     package var rows = TunnelRows()
 
+    /// Whether it is the port of an interface with a way out by IPv6.
+    package var hasIPv6: Bool { mark.hasSuffix(LegMark.ipv6Suffix) }
+
     package init(
         kind: Kind,
         mark: String = "",
@@ -155,6 +163,9 @@ package struct NetworkDevice: Hashable, Sendable {
 
 /// The mark of a leg's port: what is at its other end.
 package struct LegMark: Hashable, Sendable, CustomStringConvertible {
+    /// Follows the mark once the interface has IPv6 too.
+    static let ipv6Suffix = " ipv6"
+
     package let container: OverlayID
     /// The interface's name in the container.
     package let interface: String
@@ -181,7 +192,8 @@ package struct LegMark: Hashable, Sendable, CustomStringConvertible {
 
     package init?(_ text: String) {
         let fields = text.split(separator: " ", omittingEmptySubsequences: false)
-        guard fields.count == 5, let container = OverlayID(String(fields[0])),
+        guard fields.count == (text.hasSuffix(Self.ipv6Suffix) ? 6 : 5),
+            let container = OverlayID(String(fields[0])),
             let address = InterfaceIP(fields[2]), let hardware = HardwareAddress(String(fields[3])),
             fields[4].hasPrefix("net:["), fields[4].hasSuffix("]"),
             let namespace = UInt64(fields[4].dropFirst(5).dropLast())

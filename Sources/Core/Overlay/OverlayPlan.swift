@@ -38,7 +38,8 @@ package struct OverlayPlan: Sendable {
     package init(from view: KernelView, to tables: OverlayTables) {
         var tables = tables
         // A daemon that starts again has not looked yet.
-        if !tables.isComplete, tables.gateway == nil { tables.gateway = view.gateway }
+        let isStarting = !tables.isComplete && tables.gateway == nil
+        if isStarting { tables.gateway = view.gateway }
         tables.containers = tables.currentContainers
         self.view = view
         self.tables = tables
@@ -64,6 +65,7 @@ package struct OverlayPlan: Sendable {
             plan(container, legs)
         }
         if !movesPortsFirst { planPorts() }
+        if !isStarting { planIPv6() }
     }
 
     /// Plans only the packet filters, for containers that another program connects.
@@ -151,7 +153,9 @@ package struct OverlayPlan: Sendable {
         operations += building
         // An earlier version may have made the bridge without them.
         if building.isEmpty, !rules.isEmpty {
-            operations += KernelSetting.gateway.map { .node(.set($0)) }
+            operations += KernelSetting.gateway.filter {
+                view.ipv6 == nil || !$0.name.hasPrefix("ipv6")
+            }.map { .node(.set($0)) }
         }
         let limit = view.host.limit(isWanted: tables.limitsForwarding)
         if let limit { operations += loading(.forwarding(limit)) }
@@ -159,7 +163,10 @@ package struct OverlayPlan: Sendable {
             .map { .node(.set($0)) }
         if limit == nil { operations += removing(.forwarding) }
         add(.gateway, operations)
-        add(.neighbourTable, view.host.neighbourSettings.map { .node(.set($0)) })
+        add(
+            .neighbourTable,
+            view.host.neighbourSettings(hasIPv6: gateway.prefix != nil).map { .node(.set($0)) }
+        )
     }
 
     /// `ip_forward` and the size of the neighbour table stay: other programs may rely on them by now.
@@ -178,6 +185,16 @@ package struct OverlayPlan: Sendable {
         add(.firewall, view.forwardFilter?.actions(hasGateway: hasGateway).map { .node($0) } ?? [])
         if let zones = view.zones, zones.hasGateway != hasGateway {
             add(.firewall, [.node(.setFirewallZone(hasGateway ? zones.zone : nil))])
+        }
+    }
+
+    private mutating func planIPv6() {
+        guard let outbound = OutboundIPv6(view, tables.gateway) else { return }
+        add(.outboundIPv6, outbound.onNode(hasNewBridge: rebuilt.contains(.node)))
+        for (container, legs) in layout.containers where !container.hasEnded {
+            guard let leg = legs.last, leg.place == .node else { continue }
+            let mark = isKept(leg) && hasJoined(leg) ? view.node[leg.port]?.mark : nil
+            add(.outboundIPv6, outbound.inside(container, leg, mark: mark ?? ""))
         }
     }
 

@@ -116,6 +116,9 @@ package struct GatewayBridge: Hashable, Sendable {
     /// The MTU of the containers' legs, in bytes.
     package let mtu: Int
 
+    /// Nil unless containers have a way out by IPv6.
+    package var prefix: IPv6Prefix?
+
     /// Returns nil for a subnet that is not IPv4 or has no room for two interfaces.
     package init?(subnet: CIDR, mtu: Int = 1500) {
         guard case .v4(let network) = subnet.network, subnet.prefixBits <= 30,
@@ -331,6 +334,7 @@ package enum OverlaySubject: Hashable, Sendable, CustomStringConvertible {
     /// The rules in the chains and zones of the machine's other firewalls.
     case firewall
     case neighbourTable
+    case outboundIPv6
     case encryption
     case network(OverlayID)
     case container(OverlayID)
@@ -340,7 +344,9 @@ package enum OverlaySubject: Hashable, Sendable, CustomStringConvertible {
     case leftovers
 
     /// Whether it belongs to other programs too; tasks run although it has a problem.
-    package var isShared: Bool { self == .firewall || self == .neighbourTable }
+    package var isShared: Bool {
+        self == .firewall || self == .neighbourTable || self == .outboundIPv6
+    }
 
     package var description: String {
         switch self {
@@ -348,6 +354,7 @@ package enum OverlaySubject: Hashable, Sendable, CustomStringConvertible {
         case .gateway: "gateway bridge"
         case .firewall: "the machine's firewall"
         case .neighbourTable: "size of the neighbour table"
+        case .outboundIPv6: "overlay.outboundIPv6"
         case .encryption: "WireGuard"
         case .network(let id): "network \(id)"
         case .container(.mesh): "routing mesh"

@@ -193,6 +193,8 @@ extension Configuration {
         package var limitsForwarding: Bool
         /// The subnet of the gateway bridge; nil if the daemon chooses.
         package var gatewaySubnet: CIDR?
+        /// Whether containers have a way out by IPv6.
+        package var outboundIPv6 = false
         /// Whether the user has set `publish`.
         var isPublishChosen = false
 

@@ -59,6 +59,7 @@ struct ConfigurationKey {
         ConfigurationKey("overlay.balance", .truth),
         ConfigurationKey("overlay.publish", .list),
         ConfigurationKey("overlay.limitForwarding", .truth),
+        ConfigurationKey("overlay.outboundIPv6", .truth),
         ConfigurationKey("overlay.gatewaySubnet", .text),
         ConfigurationKey("metrics.listen", .textOrNull),
         ConfigurationKey("metrics.nameSample", .number),
@@ -86,7 +87,7 @@ struct ConfigurationKey {
     static func variable(_ path: [String]) -> String {
         "WAGGLE"
             + path.map { word in
-                word.reduce(into: "_") { name, letter in
+                word.replacing("IPv6", with: "Ipv6").reduce(into: "_") { name, letter in
                     name += letter.isUppercase ? "_\(letter)" : letter.uppercased()
                 }
             }.joined()

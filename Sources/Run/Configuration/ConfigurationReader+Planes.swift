@@ -90,6 +90,7 @@ extension ConfigurationReader {
         var reader = try section("overlay", of: &root)
         let balances = try reader.bool("balance") ?? false
         let limitsForwarding = try reader.bool("limitForwarding") ?? true
+        let outboundIPv6 = try reader.bool("outboundIPv6") ?? false
         let isGiven = reader.value("publish") != nil
         let wanted = "subnets such as 10.9.0.0/16, or 0.0.0.0/0 and ::/0 for all addresses"
         let publish = try reader.list("publish", as: wanted) { CIDR($0) }
@@ -104,6 +105,7 @@ extension ConfigurationReader {
             publish: isGiven ? publish : everywhere,
             limitsForwarding: limitsForwarding,
             gatewaySubnet: gateway,
+            outboundIPv6: outboundIPv6,
             isPublishChosen: isGiven
         )
     }

@@ -82,7 +82,8 @@ package final class DataPlane: Sendable {
     @discardableResult
     package func makeGateway(
         _ choice: GatewayChoice = GatewayChoice(),
-        mtu: Int = 1500
+        mtu: Int = 1500,
+        prefix: IPv6Prefix? = nil
     ) async throws(OverlayProblem) -> GatewayBridge {
         let reader = KernelReader(settings: settings)
         let found = await onThread { () throws(OverlayProblem) -> GatewayBridge in
@@ -94,7 +95,10 @@ package final class DataPlane: Sendable {
             return gateway
         }
         let gateway = try found.get()
-        let problems = await change { $0.gateway = gateway }
+        let problems = await change { tables in
+            tables.gateway = gateway
+            tables.gateway?.prefix = prefix
+        }
         try Self.check(problems, [.gateway])
         return gateway
     }

@@ -15,10 +15,10 @@ struct HelperProgram: Sendable {
         HelperProgram(name: "nft", arguments: ["-f", "-"], input: rules)
     }
 
-    static func iptables(_ arguments: String) -> HelperProgram {
+    static func iptables(_ arguments: String, isV6: Bool = false) -> HelperProgram {
         // Another program may hold the lock of the rules for a moment.
         let words = ["-w", "5"] + arguments.split(separator: " ").map { String($0) }
-        return HelperProgram(name: "iptables", arguments: words)
+        return HelperProgram(name: isV6 ? "ip6tables" : "iptables", arguments: words)
     }
 
     /// Puts the gateway bridge into a zone of firewalld until that restarts; nil takes it out.

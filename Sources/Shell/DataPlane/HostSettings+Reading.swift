@@ -6,7 +6,7 @@ extension HostSettings {
     init(reading interfaces: [KernelLink]) {
         self.init()
         isForwarding = KernelSetting.read("ipv4/ip_forward") ?? "0" != "0"
-        for limit in Self.neighbourLimits {
+        for limit in Self.neighbourLimits + Self.neighbourLimits6 {
             neighbours[limit.name] = KernelSetting.read(limit.name).flatMap { Int($0) }
         }
         for interface in interfaces

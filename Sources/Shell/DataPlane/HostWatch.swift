@@ -4,8 +4,8 @@ import LinuxSystem
 struct HostWatch: Sendable {
     /// `NFNLGRP_NFTABLES`; iptables-nft shows there too, iptables-legacy nowhere.
     private static let filterGroups: [UInt32] = [7]
-    /// `RTNLGRP_IPV4_IFADDR`, `RTNLGRP_IPV6_IFADDR` and `RTNLGRP_IPV4_NETCONF`.
-    private static let routeGroups: [UInt32] = [5, 9, 24]
+    /// `RTNLGRP_IPV4_IFADDR`, `RTNLGRP_IPV6_IFADDR`, and `NETCONF` of both families.
+    private static let routeGroups: [UInt32] = [5, 9, 24, 25]
     private static let newAddress: UInt16 = 20
     private static let newSettings: UInt16 = 80
     /// The last type of message about tables, chains and rules; later ones are about sets.

@@ -25,9 +25,12 @@ struct KernelReader: Sendable {
     /// as they are, so that only the node's own namespace is read.
     func view(
         _ listings: [NodeRules: String] = [:],
-        networksOf known: KernelView? = nil
+        networksOf known: KernelView? = nil,
+        needsIPv6: Bool = false
     ) throws(OverlayProblem) -> KernelView {
         var view = KernelView()
+        // If `nft` fails, loading the rules will say why.
+        let tables = nft("list tables")?.split(separator: "\n") ?? []
         do throws(Fault) {
             if let known { view.networks = known.networks } else { try readNetworks(into: &view) }
             let interfaces = try interfaces(in: .node)
@@ -36,13 +39,19 @@ struct KernelReader: Sendable {
             view.isFilteringBridges = try inside(.node) {
                 KernelSetting.read("bridge/bridge-nf-call-iptables") == "1"
             }
+            let hasIPv6 =
+                tables.contains("table \(settings.name(of: .outbound))")
+                || view.node.values.contains(where: \.hasIPv6)
+            view.ipv6 = try inside(.node) {
+                Result { () throws(Complaint) in
+                    try IPv6Host(reading: interfaces.links, isNeeded: needsIPv6 || hasIPv6)
+                }
+            }.mapError(Fault.program).get()
             let docker = interfaces.devices["docker_gwbridge"]?.addresses.first?.subnet
             try readForwardFilter(into: &view, dockerSubnet: docker)
         } catch {
             throw OverlayProblem(.node, "\(error)")
         }
-        // If `nft` fails, loading the rules will say why.
-        let tables = nft("list tables")?.split(separator: "\n") ?? []
         if tables.contains("table inet firewalld") {
             view.zones = nft("-t list table inet firewalld").map { FirewallZones(listing: $0) }
         }

@@ -117,6 +117,10 @@ package struct OperationRunner: Sendable {
             .program(.iptables("-I \(rule.chain.rawValue) \(number) \(rule.text)"))
         case .removeForwardRule(let rule):
             .program(.iptables("-D \(rule.chain.rawValue) \(rule.text)"))
+        case .ipv6(.addForwardRule(let rule, let number)):
+            .program(.iptables("-I \(rule.chain.rawValue) \(number) \(rule.text)", isV6: true))
+        case .ipv6(.removeForwardRule(let rule)):
+            .program(.iptables("-D \(rule.chain.rawValue) \(rule.text)", isV6: true))
         case .setFirewallZone(let zone): .program(.firewallZone(zone))
         case .loadFilter(let role):
             if case .container(let path) = place { .filter(role, filters, path) } else { nil }

@@ -41,6 +41,7 @@ extension OverlayAction {
             return .addAddress(.v6(address), prefixBits: bits, device: interface)
         case .ipv6(.addDefaultRoute(let interface, let router)):
             return .addIPv6DefaultRoute(device: interface, by: router)
+        case .ipv6(.filterBridge(let name)): return .filterIPv6(bridge: name)
         case .addAnswerRule(let rule): return .addRule(rule.routing)
         case .raise(let interface): return .raise(interface, alias: nil)
         case .finish(let name, let mark): return .raise(name, alias: mark)
@@ -51,7 +52,7 @@ extension OverlayAction {
         case .remove(let name): return .remove(name)
         case .addNamespace, .removeNamespace, .set, .loadRules, .removeRules, .loadFilter,
             .addForwardRule, .removeForwardRule, .setFirewallZone, .addWireGuard,
-            .setWireGuard, .wait:
+            .setWireGuard, .wait, .ipv6(.addForwardRule), .ipv6(.removeForwardRule):
             return nil
         }
     }
@@ -93,6 +94,7 @@ extension DataPlaneSettings {
         case .tunnels6: "ip6 \(tunnelsTable)"
         case .ports: "ip waggle_ports_\(scope)"
         case .forwarding: "ip waggle_forwarding"
+        case .outbound: "inet waggle_outbound"
         }
     }
 
@@ -113,6 +115,7 @@ extension DataPlaneSettings {
             case .tunnels(let tunnels): Self.chains(tunnels, nodes)
             case .ports(let ports): Self.chains(ports)
             case .forwarding(let limit): Self.chains(limit)
+            case .outbound(let rules): rules.chains
             }
         let table = "table \(name(of: rules.table))"
         // nft 0.9.8 crashes unless the set comes before the flush.

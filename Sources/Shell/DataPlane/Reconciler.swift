@@ -59,7 +59,7 @@ struct Reconciler: Sendable {
         var problems: [OverlayProblem] = []
         for _ in 0..<OverlayPlan.attemptsMax {
             do throws(OverlayProblem) {
-                let view = try look(&memory)
+                let view = try look(&memory, needsIPv6: tables.gateway?.prefix != nil)
                 let plan =
                     settings.isForeign
                     ? OverlayPlan(filtering: tables, from: view)
@@ -134,8 +134,11 @@ struct Reconciler: Sendable {
         throw OverlayProblem(.container(container.id), reason)
     }
 
-    private func look(_ memory: inout Memory) throws(OverlayProblem) -> KernelView {
-        let outdated = memory.outdated.take()
+    private func look(_ memory: inout Memory, needsIPv6: Bool) throws(OverlayProblem) -> KernelView
+    {
+        // The machine's settings are changed only by what it shows now.
+        let isSwitching = memory.view.map { needsIPv6 != ($0.ipv6?.address != nil) } ?? false
+        let outdated = memory.outdated.take() ?? (isSwitching ? .host : nil)
         if var view = memory.view, outdated == nil {
             view.filters = filters.roles
             return view
@@ -143,7 +146,11 @@ struct Reconciler: Sendable {
         var view = KernelView()
         if !settings.isForeign {
             let known = outdated == .host ? memory.view : nil
-            view = try KernelReader(settings: settings).view(memory.listings, networksOf: known)
+            view = try KernelReader(settings: settings).view(
+                memory.listings,
+                networksOf: known,
+                needsIPv6: needsIPv6
+            )
         }
         if let earlier = memory.view, view.hasLostRules(of: earlier) { memory.hasLostRules = true }
         view.filters = filters.roles

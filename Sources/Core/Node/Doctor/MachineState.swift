@@ -65,6 +65,13 @@ package struct MachineState: Hashable, Sendable, Codable {
     /// Whether the node has lost an address that it advertises; nil from earlier versions.
     package var lacksAddress: Bool?
 
+    /// Whether `wayOutAdvice` applies.
+    package var lacksWayOut: Bool?
+
+    /// It is no fault, since containers may need no way out.
+    package static let wayOutAdvice =
+        "the node has no IPv4 route; set overlay.outboundIPv6 to true to give containers a way out by IPv6"
+
     package init() {}
 
     func knownFindings(of node: String) -> [Finding] {
@@ -126,6 +133,16 @@ package struct MachineState: Hashable, Sendable, Codable {
     /// What the node could not check by itself; `isForwardingProbed`: with the help of another node.
     func skipped(of node: String, isForwardingProbed: Bool) -> [SkippedCheck] {
         var all = (upstreams ?? []).compactMap { $0.skipped(of: node) }
+        if lacksWayOut == true {
+            all.append(
+                SkippedCheck(
+                    node,
+                    .forwarding,
+                    "whether containers reach other hosts",
+                    why: Self.wayOutAdvice
+                )
+            )
+        }
         if isEngineBusy == true {
             all.append(
                 SkippedCheck(

@@ -4,6 +4,10 @@ package import Base
 package enum IPv6Action: Hashable, Sendable {
     case addAddress(IPv6Address, prefixBits: Int, interface: String)
     case addDefaultRoute(interface: String, by: IPv6Address?)
+    /// Lets the packets within a bridge pass the rules for forwarded ones, where those of IPv4 can.
+    case filterBridge(String)
+    case addForwardRule(ForwardRule, at: Int)
+    case removeForwardRule(ForwardRule)
 
     /// Leaves an interface with this address and without routes, whatever it had.
     ///

@@ -24,11 +24,13 @@ extension LinuxMachine {
     var gatewaySubnet: CIDR? { environment.overlay.value.gatewaySubnet }
 
     func readState(directories: [String], address: IPAddress?) -> MachineState {
-        MachineReader.read(
+        var state = MachineReader.read(
             directories: directories,
             address: address,
             isRemapped: networks?.tasks.isRemapped.value ?? false
         )
+        state.lacksWayOut = networks?.lacksWayOut
+        return state
     }
 
     func gossipMembers() async -> [IPAddress: GossipNote]? {

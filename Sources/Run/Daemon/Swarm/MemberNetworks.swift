@@ -163,6 +163,18 @@ final class MemberNetworks: Sendable {
         tasks.names.declareServices()
     }
 
+    private var outboundPrefix: IPv6Prefix? {
+        environment.overlay.value.outboundIPv6
+            ? node.member.map { IPv6Prefix(swarm: "\($0.identity.cluster)") } : nil
+    }
+
+    /// Whether containers can reach nothing outside, although the node itself may by IPv6.
+    var lacksWayOut: Bool {
+        let routes = NetworkInterfaces.defaultRoutes()
+        return outboundPrefix == nil && !routes.contains(where: \.isV4)
+            && (!routes.isEmpty || node.member?.host?.isV6 == true)
+    }
+
     private var publishedBlocks: [CIDR] {
         environment.overlay.value.published(beside: node.member?.host)
     }
@@ -210,6 +222,11 @@ final class MemberNetworks: Sendable {
         }
         await tasks.limitPorts()
         await limitForwarding()
+        if let gateway = plane.tables.gateway, case let prefix = outboundPrefix,
+            gateway.prefix != prefix
+        {
+            _ = await plane.change { $0.gateway?.prefix = prefix }
+        }
         try await join(plan.mesh)
         let isNew = plane.tables.containers.contains { container in
             plan.taskPorts[container.id].map { $0 != container.meshPorts } ?? false
@@ -272,6 +289,7 @@ final class MemberNetworks: Sendable {
             throw error
         }
         await trial
+        if lacksWayOut { logger.warning("\(MachineState.wayOutAdvice)") }
     }
 
     /// After a restart of the machine, the engine's bridges may not have their routes yet.
@@ -288,7 +306,7 @@ final class MemberNetworks: Sendable {
         }
         (choice.former, choice.swarmPools) = (former, pools)
         choice.configured = environment.overlay.value.gatewaySubnet
-        let subnet = try await plane.makeGateway(choice).address.subnet
+        let subnet = try await plane.makeGateway(choice, prefix: outboundPrefix).address.subnet
         if subnet == former { return }
         if let former, choice.configured == nil {
             logger.warning("the gateway bridge moved from \(former), which is in use, to \(subnet)")

@@ -62,6 +62,8 @@ package enum DeviceChange: Hashable, Sendable {
     /// Enables a device, and sets its alias if one is given.
     case raise(String, alias: String?)
     case join(String, bridge: String)
+    /// Passes the IPv6 packets within a bridge to the packet filter, if the kernel filters bridges at all.
+    case filterIPv6(bridge: String)
     case setPort(String, PortOption, isOn: Bool)
     case addAddress(IPAddress, prefixBits: Int, device: String)
     case addRoute(Route)
@@ -82,6 +84,7 @@ package enum DeviceChange: Hashable, Sendable {
         case .remove(let name): "remove interface \(name)"
         case .raise(let name, _): "enable interface \(name)"
         case .join(let name, let bridge): "connect \(name) to \(bridge)"
+        case .filterIPv6(let bridge): "filter IPv6 in \(bridge)"
         case .setPort(let name, let option, _): "set \(option) of \(name)"
         case .addAddress(let address, let bits, let device): "add \(address)/\(bits) to \(device)"
         case .addRoute(let route): "add the route to \(route.destination.map { "\($0)" } ?? "all")"

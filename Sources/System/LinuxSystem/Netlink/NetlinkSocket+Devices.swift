@@ -36,6 +36,7 @@ private enum Number {
         static let portData: UInt16 = 5
         static let peer: UInt16 = 1
         static let snooping: UInt16 = 23
+        static let filtersIPv6: UInt16 = 37
     }
 
     enum Tunnel {
@@ -142,6 +143,10 @@ extension NetlinkSocket {
         case .join(let name, let bridge):
             let number = try number(of: bridge)
             try link(name) { $0.put(Number.Link.bridge, native: number) }
+        case .filterIPv6(let name):
+            try link(name) {
+                $0.put(kind: "bridge") { $0.put(Number.Info.filtersIPv6, native: UInt8(1)) }
+            }
         case .setPort(let name, let option, let isOn):
             try link(name) { link in
                 link.nest(Number.Link.info) { info in
