@@ -1,3 +1,5 @@
+import ComposeWire
+import FoundationEssentials
 import ArgumentParser
 import JSONWire
 import LinuxSystem
@@ -9,16 +11,40 @@ enum SystemConfiguration {
     static let bytesMax = 64 << 20
 
     /// Null if the file is missing, unreadable or no JSON; the daemon is the one to report that.
-    static func read() -> JSONValue {
+    static func read(at path: String = path) -> JSONValue {
         guard let bytes = try? TextFile.bytes(path: path, bytesMax: bytesMax) else { return .null }
         return (try? JSONValue(parsing: bytes)) ?? .null
+    }
+
+    /// The file that the installed unit names, which may be another one; nil for none.
+    static var unitPath: String? {
+        try? DaemonCommand.parse(flags(of: SystemdUnit("waggle.service"))).config
+    }
+
+    private static func flags(of unit: SystemdUnit) -> [String] {
+        unit["ExecStart"].split(separator: " ").drop { $0 != "daemon" }.dropFirst().prefix {
+            $0 != ";"
+        }.map { String($0) }
+    }
+
+    /// Sets `overlay.outboundIPv6`, and keeps the file's other keys and its mode.
+    static func enableOutboundIPv6(at path: String) throws {
+        var document = try JSONValue(parsing: try Console.read(path, bytesMax: bytesMax))
+        var overlay = document["overlay"] ?? [:]
+        overlay["outboundIPv6"] = true
+        document["overlay"] = overlay
+        let file = URL(filePath: path).resolvingSymlinksInPath().path
+        let kept = try FileManager.default.attributesOfItem(atPath: file).filter {
+            [.posixPermissions, .ownerAccountID, .groupOwnerAccountID].contains($0.key)
+        }
+        try DurableFile.replace(file, with: Array("\(document.indented())\n".utf8))
+        try FileManager.default.setAttributes(kept, ofItemAtPath: file)
     }
 
     /// Reads it with the flags and variables of `waggle.service`, as the daemon does at its start.
     static func check() throws(CommandFailure) {
         let unit = try SystemdUnit("waggle.service")
-        let words = unit["ExecStart"].split(separator: " ").drop { $0 != "daemon" }.dropFirst()
-            .prefix { $0 != ";" }.map { String($0) }
+        let words = flags(of: unit)
         var environment: [String: String] = [:]
         for pair in unit["Environment"].split(separator: " ") where !pair.contains("\"") {
             let halves = pair.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)

@@ -1,5 +1,5 @@
 import Base
-import JSONWire
+package import JSONWire
 
 extension String {
     /// Replaces by bytes, as Go does, also before a combining mark.
@@ -100,7 +100,7 @@ extension JSONValue {
     }
 
     /// JSON for people, which YAML reads with the same meaning.
-    func indented(by indent: String = "") -> String {
+    package func indented(by indent: String = "") -> String {
         let inner = indent + "  "
         func block(_ open: String, _ lines: [String], _ close: String) -> String {
             "\(open)\n\(inner)\(lines.joined(separator: ",\n" + inner))\n\(indent)\(close)"

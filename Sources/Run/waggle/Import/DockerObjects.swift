@@ -136,7 +136,7 @@ enum Docker {
 
         let json: JSONValue
         let id, name, scope, driver: String
-        let ingress: Bool
+        let ingress, enableIPv6: Bool
         let options: [String: String]
         let ipam: Addresses
         let configFrom: Source

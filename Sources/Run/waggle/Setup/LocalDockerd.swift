@@ -47,6 +47,13 @@ extension LocalDockerd {
         return engine
     }
 
+    /// Whether its tasks have a way out by IPv6, and Waggle's configuration says nothing about that.
+    func wouldLoseIPv6() async throws -> Bool {
+        let file = SystemConfiguration.unitPath.map { SystemConfiguration.read(at: $0) }
+        guard file?["overlay"]?["outboundIPv6"] == .none else { return false }
+        return try await api.networks().contains { $0.name == "docker_gwbridge" && $0.enableIPv6 }
+    }
+
     /// The running containers of either swarm's tasks.
     func runningTasks() async throws -> [Docker.ListedContainer] {
         try await api.containers(withStopped: false).filter {

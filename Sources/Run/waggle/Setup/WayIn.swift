@@ -87,6 +87,17 @@ struct WayIn: Sendable {
                 )
             )
         }
+        if try await engine.wouldLoseIPv6() {
+            all.append(
+                SystemConfiguration.unitPath.map {
+                    .note("docker_gwbridge has IPv6, so \($0) gets overlay.outboundIPv6")
+                }
+                    ?? .loss(
+                        "ipv6",
+                        "tasks lose their way out by IPv6 unless the daemon gets overlay.outboundIPv6"
+                    )
+            )
+        }
         let containers = try await AttachedContainers.read(at: engine.api)
         all +=
             try engine.lostGuards()
@@ -109,6 +120,9 @@ struct WayIn: Sendable {
         case .stop:
             guard let directory, try await !plan().steps.isEmpty else { break }
             let engine = try await LocalDockerd.required()
+            if try await engine.wouldLoseIPv6(), let path = SystemConfiguration.unitPath {
+                try SystemConfiguration.enableOutboundIPv6(at: path)
+            }
             try await AttachedContainers(beside: directory).remember(at: engine.api)
             try await engine.stopTasks(facts)
         case .change: for step in try await plan().steps { try await step.run() }
