@@ -46,3 +46,10 @@ extension Registry {
         return Set(drained.compactMap(\.ipv4))
     }
 }
+
+extension Registry {
+    /// Whether managers have said that a service's tasks on this node come first.
+    package func prefersLocal(_ service: DomainName, in network: DomainName) -> Bool {
+        directory(of: network).service(named: service)?.prefersLocal ?? false
+    }
+}

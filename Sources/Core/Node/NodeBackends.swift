@@ -18,8 +18,10 @@ package struct NodeBackends: Hashable, Sendable {
 
     /// Without peers.
     package init(_ assignment: Assignment, _ backends: Backends, after old: Backends) {
-        (ports, limits) = (assignment.meshPorts(backends), assignment.meshLimits)
+        // Tasks on other nodes have not ended just because one here is preferred.
         gone = Self.dead(from: old, to: backends)
+        let backends = assignment.preferringLocal(backends)
+        (ports, limits) = (assignment.meshPorts(backends), assignment.meshLimits)
         // Unordered: the result is a dictionary.
         for (network, new) in backends {
             guard let id = OverlayID(network) else { continue }
@@ -48,5 +50,31 @@ package struct NodeBackends: Hashable, Sendable {
             if !gone.isEmpty { dead[id] = gone }
         }
         return dead
+    }
+}
+
+extension Assignment {
+    /// Leaves each service with `waggle.balance=local` its backends on this node, if it has any.
+    fileprivate func preferringLocal(_ backends: Backends) -> Backends {
+        var chosen = backends
+        // Unordered: each service has its own addresses.
+        for (id, service) in services where service.prefersLocal {
+            let places = allTasks.filter { $0.service == id && $0.isLive }.flatMap(\.attachments)
+            for virtual in service.virtualIPs {
+                guard case .v4(let address) = virtual.address.address,
+                    let known = backends["\(virtual.network)"]
+                else { continue }
+                let own = Set(
+                    places.filter { $0.network == virtual.network }.flatMap(\.addresses).map(
+                        \.address
+                    )
+                )
+                let local = (known.services[address] ?? []).filter {
+                    own.contains(.v4($0)) && !known.draining.contains($0)
+                }
+                if !local.isEmpty { chosen["\(virtual.network)"]?.services[address] = local }
+            }
+        }
+        return chosen
     }
 }

@@ -4,7 +4,7 @@ import SwarmCore
 extension SpecReview {
     private static let serviceLabels = [
         ServiceLabel.schedule, ServiceLabel.zone, ServiceLabel.after, ServiceLabel.devices,
-        ServiceLabel.volumes, ServiceLabel.image, ServiceLabel.security,
+        ServiceLabel.volumes, ServiceLabel.image, ServiceLabel.security, ServiceLabel.balance,
         ContainerLabel.socket, "waggle.rebalance", "waggle.strategy",
     ]
     private static let containerLabels = [ServiceLabel.devices, ContainerLabel.socket]
@@ -18,6 +18,7 @@ extension SpecReview {
         try checkOrder(spec.annotations)
         try checkPorts(of: spec)
         try checkVolumes(of: spec)
+        try checkBalance(of: spec)
         guard var container = spec.task.container else { return }
         container.labels.removeQuotes()
         container.labels[ServiceLabel.taskDevices] = spec.annotations.labels[ServiceLabel.devices]
@@ -123,6 +124,21 @@ extension SpecReview {
         }
         let changes = "\(ZoneChanges(file: file, beside: rule))"
         return (last, changes == "" ? nil : changes)
+    }
+
+    private func checkBalance(of spec: ServiceSpec) throws(DockerFault) {
+        let label = ServiceLabel.balance
+        guard let value = spec.annotations.labels[label], value != "all" else { return }
+        guard value == "local" else {
+            throw Self.invalid(label, "it is not local or all", example: "local")
+        }
+        if spec.endpoint?.mode == .dnsrr {
+            throw DockerFault(
+                400,
+                "the label \(label) needs a virtual IP; remove it, or the endpoint mode dnsrr"
+            )
+        }
+        try checkVersions(of: possibleLeaders, for: label, since: .projects)
     }
 
     private func checkVolumes(of spec: ServiceSpec) throws(DockerFault) {

@@ -9,6 +9,8 @@ package struct DeclaredService: Hashable, Sendable {
     package var vip: IPv4Address?
     /// Empty outside of stacks.
     package var stack = ""
+    /// Whether it has `waggle.balance=local`; a node without a task of it may not know that.
+    package var prefersLocal = false
 
     package init(id: String, name: DomainName) {
         self.id = id

@@ -186,6 +186,8 @@ package struct ServiceAddresses: Hashable, Sendable {
     /// The published ports with all numbers chosen.
     package var ports: [PortConfig] = []
     package var limits: [PortLimit] = []
+    /// Whether a node with healthy tasks sends new connections only to those.
+    package var prefersLocal = false
 
     package init(id: ServiceID, virtualIPs: [Endpoint.VirtualIP]) {
         self.id = id
@@ -203,6 +205,7 @@ package struct ServiceAddresses: Hashable, Sendable {
             ports.removeAll { dropped.contains($0.opening) }
         }
         limits = service.spec.annotations.portLimits
+        prefersLocal = service.spec.annotations.labels[ServiceLabel.balance] == "local"
     }
 
     /// Whether every node answers a port of the service.

@@ -17,6 +17,8 @@ package enum ServiceLabel {
     package static let taskSecurity = "waggle.service.security"
     /// What `waggle deploy` remembers of a project begins with this.
     package static let projectPrefix = "waggle.project."
+    /// `local` or `all`.
+    package static let balance = "waggle.balance"
     package static let volumes = "waggle.volumes"
     /// `local` or `pull`.
     package static let image = "waggle.image"

@@ -18,7 +18,7 @@ final class TaskNames: Sendable {
     /// The name of each task's sandbox; nil until those of an earlier run are known.
     private let sandboxes = Mutex<[TaskID: String]?>(nil)
     /// What the registry knows of the swarm's services.
-    private let declared = Mutex<[NetworkNames]>([])
+    private let declared = Mutex<Declared?>(nil)
 
     init(_ node: RunningNode, _ environment: LinuxMachine.Environment) {
         self.node = node
@@ -28,7 +28,7 @@ final class TaskNames: Sendable {
 
     /// Passes on the services that managers have named, if they have changed.
     func declareServices() {
-        let names = node.orders.value.assignment?.names.map(\.value) ?? []
+        let names = Declared(node.orders.value.assignment ?? Assignment())
         if declared.withLock({ $0 == names }) { return }
         // If the control thread refuses, the next change or repair tries again.
         try? loop.later { [self] state in declareServices(in: &state) }
@@ -37,7 +37,7 @@ final class TaskNames: Sendable {
     /// Reads the assignment on the control thread, so that an older one never follows a newer one.
     private func declareServices(in state: inout ControlState) {
         let assignment = node.orders.value.assignment ?? Assignment()
-        let names = assignment.names.map(\.value)
+        let names = Declared(assignment)
         if declared.withLock({ $0 == names }) { return }
         declared.withLock { $0 = names }
         state.follow(
@@ -151,5 +151,16 @@ final class TaskNames: Sendable {
             }
         }
         if let failure { throw NodeFault(.failed, failure.message) }
+    }
+}
+
+/// The part of an assignment that the declared services follow from.
+private struct Declared: Equatable {
+    let names: [NetworkNames]
+    let local: [ServiceID]
+
+    init(_ assignment: Assignment) {
+        names = assignment.names.map(\.value)
+        local = assignment.services.filter(\.value.prefersLocal).map(\.key)
     }
 }

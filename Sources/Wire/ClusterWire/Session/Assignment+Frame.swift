@@ -208,6 +208,7 @@ extension ServiceAddresses: WireMessage {
         coder.messages(3, &open)
         coder.messages(4, &closed)
         coder.messages(5, &limits)
+        coder.flag(6, &prefersLocal)
         ports = open + closed
     }
 }
