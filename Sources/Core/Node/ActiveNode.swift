@@ -102,6 +102,7 @@ package struct ActiveNode: ~Copyable {
         network = NetworkUpkeep(member, runsTasks: runsTasks)
         nextLook = now
         if let tasks = orders.assignment?.allTasks { work?.handle(.assigned(tasks), at: now) }
+        work?.handle(.drains(orders.assignment?.drains ?? []), at: now)
         collect(at: now)
     }
 
@@ -309,6 +310,9 @@ package struct ActiveNode: ~Copyable {
                 ? .assigned(change.tasks) : .changed(change.tasks, deleted: change.removed),
             at: now
         )
+        if change.isComplete || !change.drains.isEmpty {
+            work?.handle(.drains(assignment.drains), at: now)
+        }
     }
 
     /// Stores what the turn has changed, and only then passes on its steps and reports.

@@ -5,6 +5,7 @@ extension SpecReview {
     private static let serviceLabels = [
         ServiceLabel.schedule, ServiceLabel.zone, ServiceLabel.after, ServiceLabel.devices,
         ServiceLabel.volumes, ServiceLabel.image, ServiceLabel.security, ServiceLabel.balance,
+        ServiceLabel.drain,
         ContainerLabel.socket, "waggle.rebalance", "waggle.strategy",
     ]
     private static let containerLabels = [ServiceLabel.devices, ContainerLabel.socket]
@@ -19,6 +20,7 @@ extension SpecReview {
         try checkPorts(of: spec)
         try checkVolumes(of: spec)
         try checkBalance(of: spec)
+        try checkDrain(spec.annotations.labels)
         guard var container = spec.task.container else { return }
         container.labels.removeQuotes()
         container.labels[ServiceLabel.taskDevices] = spec.annotations.labels[ServiceLabel.devices]
@@ -139,6 +141,20 @@ extension SpecReview {
             )
         }
         try checkVersions(of: possibleLeaders, for: label, since: .projects)
+    }
+
+    private func checkDrain(_ labels: Labels) throws(DockerFault) {
+        guard let text = labels[ServiceLabel.drain] else { return }
+        guard let time = TaskDrain.milliseconds(in: text) else {
+            throw Self.invalid(
+                ServiceLabel.drain,
+                "it is not a duration of up to an hour",
+                example: "30s"
+            )
+        }
+        if time > 0 {
+            try checkVersions(of: possibleLeaders, for: ServiceLabel.drain, since: .projects)
+        }
     }
 
     private func checkVolumes(of spec: ServiceSpec) throws(DockerFault) {

@@ -21,6 +21,9 @@ package struct Assignment: Sendable {
     /// The limits of the tasks' own ports; only the node keeps them.
     package private(set) var hostLimits: [TaskPortLimit] = []
 
+    /// The milliseconds of each `TaskDrain`.
+    fileprivate var drainTimes: SortedMap<TaskID, UInt64> = SortedMap()
+
     /// `hostLimits`: those that the node has stored.
     package init(hostLimits: [TaskPortLimit] = []) { self.hostLimits = hostLimits }
 
@@ -46,6 +49,7 @@ package struct Assignment: Sendable {
         if let mesh { networks[mesh.network] = state.network(mesh.network) }
         for task in state.tasks(on: node) where task.observed >= .assigned {
             tasks[task.id] = task
+            if let time = state.drain(of: task) { drainTimes[task.id] = time }
             for attachment in task.attachments where networks[attachment.network] == nil {
                 networks[attachment.network] = state.network(attachment.network)
             }
@@ -55,6 +59,10 @@ package struct Assignment: Sendable {
         }
     }
 
+    /// The tasks that wait before they stop.
+    package var drains: [TaskDrain] {
+        drainTimes.map { TaskDrain(task: $0.key, milliseconds: $0.value) }
+    }
     package var allTasks: [SwarmTask] { tasks.map(\.value) }
     package var allNetworks: [Network] { networks.map(\.value) }
 
@@ -89,6 +97,8 @@ package struct Assignment: Sendable {
         if change.isComplete { self = Assignment(hostLimits: hostLimits) }
         for id in change.removed { tasks[id] = nil }
         for task in change.tasks { tasks[task.id] = task }
+        for drain in change.drains { drainTimes[drain.task] = drain.milliseconds }
+        for (id, time) in drainTimes where time == 0 || tasks[id] == nil { drainTimes[id] = nil }
         for network in change.networks { networks[network.id] = network }
         for service in change.services { services[service.id] = service }
         for new in change.names {
@@ -141,6 +151,8 @@ package struct AssignmentChange: Hashable, Sendable {
     ///
     /// They are sent again with each such task, so a node may forget them at any time.
     package var files = TaskFiles()
+    /// Drains that have begun, changed or ended.
+    package var drains: [TaskDrain] = []
 
     package init() {}
 
@@ -156,6 +168,10 @@ package struct AssignmentChange: Hashable, Sendable {
         for (id, addresses) in new.services where old.services[id] != addresses {
             services.append(addresses)
         }
+        drains = new.drains.filter { old.drainTimes[$0.task] != $0.milliseconds }
+        for (id, _) in old.drainTimes where new.drainTimes[id] == nil {
+            drains.append(TaskDrain(task: id, milliseconds: 0))
+        }
         if new.mesh != old.mesh {
             mesh = new.mesh ?? old.mesh.map { TaskAttachment(network: $0.network, addresses: []) }
         }
@@ -163,7 +179,7 @@ package struct AssignmentChange: Hashable, Sendable {
 
     var isEmpty: Bool {
         tasks.isEmpty && removed.isEmpty && networks.isEmpty && services.isEmpty && mesh == nil
-            && names.isEmpty && peers.isEmpty
+            && names.isEmpty && peers.isEmpty && drains.isEmpty
     }
 }
 

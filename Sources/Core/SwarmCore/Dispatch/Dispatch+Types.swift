@@ -126,13 +126,16 @@ extension Dispatch {
         var changedServices: Set<ServiceID> = []
         /// Services whose names or virtual IPs may have changed since.
         var renamedServices: Set<ServiceID> = []
+        /// Services whose tasks may have other drains since.
+        var drainedServices: Set<ServiceID> = []
         /// Whether what all nodes know of each other may have changed since.
         var hasPeers = false
         /// No change is sent before.
         var due = Moment.zero
 
         var isEmpty: Bool {
-            changedNodes.isEmpty && changedServices.isEmpty && renamedServices.isEmpty && !hasPeers
+            changedNodes.isEmpty && changedServices.isEmpty && renamedServices.isEmpty
+                && drainedServices.isEmpty && !hasPeers
         }
     }
 

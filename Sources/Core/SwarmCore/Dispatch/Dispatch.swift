@@ -135,6 +135,11 @@ package struct Dispatch: ~Copyable, Engine {
                 news.changedNodes.insert(new.id)
             }
         case .task(let step):
+            if let task = (step.new ?? step.old)?.value, task.observed >= .running,
+                let id = task.service, state.find(id)?.value.drainMax ?? .zero > .zero
+            {
+                news.drainedServices.insert(id)
+            }
             guard let node = (step.new ?? step.old)?.value.node, let link = sessions[node] else {
                 return
             }
@@ -154,6 +159,9 @@ package struct Dispatch: ~Copyable, Engine {
                 if let node = task.node, sessions[node] != nil { news.changedNodes.insert(node) }
             }
         case .service(let step):
+            if let old = step.old?.value, old.drainMax > .zero {
+                news.drainedServices.insert(old.id)
+            }
             if step.old?.value.volumeSources ?? [] != step.new?.value.volumeSources ?? [] {
                 renewWelcome()
             }
@@ -186,6 +194,10 @@ package struct Dispatch: ~Copyable, Engine {
     }
 
     private mutating func sendChanges(at now: Moment) {
+        for task in news.drainedServices.sorted().flatMap(state.sharedTasks(of:))
+        where task.value.isDraining {
+            if let node = task.value.node { news.changedNodes.insert(node) }
+        }
         // Made once for all nodes: there may be thousands of services.
         let ports = state.republished(since: news.sent, among: news.changedServices)
         var names = NameNews(from: news.sent, to: state, renamed: news.renamedServices)

@@ -19,6 +19,8 @@ package enum ServiceLabel {
     package static let projectPrefix = "waggle.project."
     /// `local` or `all`.
     package static let balance = "waggle.balance"
+    /// The duration of a `TaskDrain`.
+    package static let drain = "waggle.drain"
     package static let volumes = "waggle.volumes"
     /// `local` or `pull`.
     package static let image = "waggle.image"

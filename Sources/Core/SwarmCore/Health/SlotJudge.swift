@@ -157,7 +157,10 @@ struct SlotJudge {
         let grace = service.spec.task.container?.stopGracePeriod ?? ServicePlan.stopGraceDefault
         return task.value.isLive && task.value.desired >= .shutdown
             && judge.flaw(of: task.value.node.flatMap { state.find($0) }) != .nodeLost
-            && time < task.value.desiredAt.advanced(by: grace).advanced(by: ServicePlan.stopMax)
+            && time
+                < task.value.desiredAt.advanced(by: grace + service.drainMax).advanced(
+                    by: ServicePlan.stopMax
+                )
     }
 
     /// Whether the task's data is being copied, or has just arrived.

@@ -107,6 +107,7 @@ extension ServicePlan {
 
     private var stopLimit: Duration {
         (service.spec.task.container?.stopGracePeriod ?? Self.stopGraceDefault) + Self.stopMax
+            + service.drainMax
     }
 
     /// Creates a successor, after the restart delay if earlier successors failed.

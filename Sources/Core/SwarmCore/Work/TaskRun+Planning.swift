@@ -151,6 +151,7 @@ extension TaskRun {
     ) -> Work.Step? {
         if ties.announced != .no { return .drain }
         if let sight = container.sight, sight.isRunning {
+            process.drain.since = process.drain.since ?? now
             let grace =
                 isLeaving || process.isReleased == .no ? 0 : graceSeconds ?? rules.graceSeconds
             return .stop(container: sight.id, graceSeconds: grace)

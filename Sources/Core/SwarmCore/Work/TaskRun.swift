@@ -47,6 +47,8 @@ struct TaskRun {
         var isReleased = Tie.maybe
         /// The process whose namespace has the interfaces and the resolver.
         var holder: Int32?
+        /// Since when it could be stopped, and the time of its `TaskDrain`.
+        var drain: (since: Moment?, milliseconds: UInt64) = (nil, 0)
     }
 
     /// What the node has on disk for the task's container.

@@ -23,6 +23,8 @@ extension Work {
         case appeared(ListedContainer)
         /// Other nodes send no new connections to this one's tasks, until false.
         case isolated(Bool)
+        /// All tasks that serve for a while before they stop.
+        case drains([TaskDrain])
         /// The answer to `drain`; `isConfirmed` is false if some nodes could not be asked.
         case drained(TaskID, isConfirmed: Bool)
         /// A problem of a running task, which stays as it is; empty if there is none any more.

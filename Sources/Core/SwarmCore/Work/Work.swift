@@ -139,6 +139,7 @@ package struct Work: ~Copyable, Engine {
         case .isolated(let isIsolated):
             let end = now.advanced(milliseconds: rules.drainMilliseconds)
             idleUntil = isIsolated ? .distantFuture : end
+        case .drains(let all): follow(all)
         case .drained(let id, let isConfirmed): endDrain(of: id, isConfirmed: isConfirmed, at: now)
         case .noted(let id, let problem): note(problem, at: id, now)
         case .reported(let number):
@@ -374,6 +375,12 @@ package struct Work: ~Copyable, Engine {
         guard let step, !run.files.isParked || !step.isForward else { return }
         if now < run.attempts.notBefore {
             timers.insert(Timer(moment: run.attempts.notBefore, task: id))
+        } else if case .stop = step, run.task != nil,
+            let end = run.process.drain.since?.advanced(
+                milliseconds: run.process.drain.milliseconds
+            ), now < end
+        {
+            timers.insert(Timer(moment: end, task: id))
         } else if case .start = step, awaitsWriter(run) {
             timers.insert(Timer(moment: now.advanced(milliseconds: 100), task: id))
             explain(id, "waiting for the last writer of its volume to stop", at: now)
@@ -445,6 +452,14 @@ package struct Work: ~Copyable, Engine {
             let limit = now.advanced(milliseconds: Rules.confirmationMilliseconds)
             runs[id]?.attempts.notBefore = limit
             outputs.append(.drain(id))
+        }
+    }
+
+    private mutating func follow(_ drains: [TaskDrain]) {
+        let times = Dictionary(drains.map { ($0.task, $0.milliseconds) }) { $1 }
+        for id in runs.keys.sorted() where runs[id]?.process.drain.milliseconds != times[id] ?? 0 {
+            runs[id]?.process.drain.milliseconds = times[id] ?? 0
+            changed.append(id)
         }
     }
 

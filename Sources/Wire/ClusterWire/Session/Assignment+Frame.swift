@@ -13,6 +13,7 @@ struct AssignmentRecord: WireMessage {
     var peers: [NodePeer] = []
     var mesh: TaskAttachment?
     var files = TaskFiles()
+    var drains: [TaskDrain] = []
 
     static var empty: AssignmentRecord { AssignmentRecord() }
 
@@ -36,6 +37,7 @@ struct AssignmentRecord: WireMessage {
         names = change.names
         peers = change.peers
         mesh = change.mesh
+        drains = change.drains
         if !isStored { files = change.files.forNode }
     }
 
@@ -51,6 +53,7 @@ struct AssignmentRecord: WireMessage {
         coder.messages(9, &files.configs)
         coder.messages(10, &names)
         coder.messages(11, &peers)
+        coder.messages(12, &drains)
     }
 
     /// The change; `range` is where its fields were.
@@ -76,8 +79,18 @@ struct AssignmentRecord: WireMessage {
         change.names = names
         change.peers = peers
         change.mesh = mesh
+        change.drains = drains
         change.files = files
         return change
+    }
+}
+
+extension TaskDrain: WireMessage {
+    package static var empty: TaskDrain { TaskDrain(task: .none, milliseconds: 0) }
+
+    package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
+        coder.id(1, &task)
+        coder.number(2, &milliseconds)
     }
 }
 
@@ -145,6 +158,7 @@ extension Assignment {
         change.names = names.map(\.value)
         change.peers = peers.map(\.value)
         change.mesh = mesh
+        change.drains = drains
         return StoredAssignment(
             change: AssignmentRecord(change, isStored: true),
             hostLimits: hostLimits

@@ -16,7 +16,7 @@ package struct NodeLevel: Hashable, Comparable, Sendable {
     package static let images = NodeLevel(5)
     /// Marks and reports of volumes, and moves that write these marks.
     package static let marks = NodeLevel(6)
-    /// What Compose's projects need: `waggle.security`, and `:started` in `waggle.after`.
+    /// `waggle.security`, `waggle.balance`, `waggle.drain`, and `:started` in `waggle.after`.
     package static let projects = NodeLevel(7)
     package static let current = projects
 
