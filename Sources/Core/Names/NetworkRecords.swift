@@ -12,6 +12,8 @@ package struct NetworkRecords {
     private let network: DomainName
     private let policy: NamePolicy
     private let directory: ServiceDirectory
+    /// By name; they say which Compose project an endpoint of this node belongs to.
+    var sandboxes: [String: Sandbox] = [:]
 
     package init(
         network: DomainName,
@@ -195,7 +197,7 @@ package struct NetworkRecords {
         let aliased = offering.filter { $0.stack != "" && $0.aliases.contains(alias) }
         records.variants =
             peers(owner, aliased, endpoints, settlement)
-            + stacks(owner, aliased, endpoints, settlement)
+            + stacks(owner, aliased, endpoints, settlement) + projects(owner, endpoints, settlement)
         return records
     }
 
@@ -251,6 +253,26 @@ package struct NetworkRecords {
                 sets: finished(gathered).sets
             )
         }
+    }
+
+    /// The same for the containers of each Compose project on this node.
+    private func projects(
+        _ owner: Owner,
+        _ endpoints: some Collection<Endpoint>,
+        _ settlement: ServiceSettlement
+    ) -> [NameRecords.Variant] {
+        var all: [String: Gathered] = [:]
+        for endpoint in endpoints {
+            guard case .sandbox(let name) = endpoint.tie,
+                let project = sandboxes[name]?.owner?.stack,
+                project.hasPrefix(Sandbox.Owner.projectPrefix)
+            else { continue }
+            gather(endpoint, for: owner, settlement, &all[project, default: Gathered()])
+        }
+        if all.isEmpty { return [] }
+        return all.sorted { $0.key < $1.key }.map {
+            NameRecords.Variant(scope: NameScopes.stack($0.key), sets: finished($0.value).sets)
+        }.filter { !$0.sets.isEmpty }
     }
 
     private func gather(_ service: DeclaredService, for owner: Owner, _ gathered: inout Gathered) {

@@ -81,7 +81,13 @@ extension Registry {
 
     /// How the records of a network follow from its endpoints.
     package func derivation(of network: DomainName) -> NetworkRecords {
-        NetworkRecords(network: network, policy: policy, directory: directory(of: network))
+        var records = NetworkRecords(
+            network: network,
+            policy: policy,
+            directory: directory(of: network)
+        )
+        records.sandboxes = sandboxes
+        return records
     }
 
     func sources(_ network: DomainName, _ state: NetworkState) -> NameSources {
@@ -215,7 +221,8 @@ extension Registry {
             hasNdots: found.hasNdots,
             clients: clients,
             resolverAddress: resolver,
-            scopes: NameScopes(sandbox.owner)
+            scopes: NameScopes(sandbox.owner),
+            projectNames: sandbox.owner?.projectNames ?? []
         )
     }
 }

@@ -63,6 +63,11 @@ package struct Sandbox: Hashable, Sendable {
         package var service: String
         /// Empty outside of stacks.
         package var stack: String
+        /// The names of the containers of its Compose project, for which no other container answers.
+        package var projectNames: [DomainName] = []
+
+        /// Before the name of a Compose project in `stack`, which no stack's name can begin with.
+        package static let projectPrefix = "compose/"
 
         package init(service: String, stack: String) {
             self.service = service

@@ -31,6 +31,9 @@ extension View {
         if !isExact { matchWildcard(key, tables, &match, &trace) }
         if match.isOwn {
             trace.note(.special("the records of the task's own service or stack win"))
+        } else if scopes.stack != 0, isOfProject(key) {
+            trace.note(.special("the container's own Compose project has this name"))
+            match = Match()
         }
         if let found = match.found, isExact || isAddress,
             let verdict = records(found, match, key, type, tables, &trace)
@@ -52,6 +55,13 @@ extension View {
             )
         default: return verdict
         }
+    }
+
+    private func isOfProject(_ key: borrowing NameKey) -> Bool {
+        for place in projectNames.indices where key.labels(before: projectNames[place].bytes) == 0 {
+            return true
+        }
+        return false
     }
 
     /// Looks up the whole name in each network, and then as `NAME.NETWORK`.

@@ -59,6 +59,8 @@ package final class View: Sendable {
     /// The address of the resolver, and of `ns.NETWORK`.
     package let resolverAddress: IPAddress
     let scopes: NameScopes
+    /// As in `Sandbox.Owner`.
+    let projectNames: [DomainName]
     /// Whether it belongs to a container of a swarm.
     package var isOfSwarm: Bool { scopes.service != 0 }
     /// Whether it answers for the zones in its tables alone, as an `AuthoritativeZone` does.
@@ -76,9 +78,11 @@ package final class View: Sendable {
         hasNdots: Bool,
         clients: [CIDR]?,
         resolverAddress: IPAddress,
-        scopes: NameScopes
+        scopes: NameScopes,
+        projectNames: [DomainName] = []
     ) {
         self.scopes = scopes
+        self.projectNames = projectNames
         self.sandbox = sandbox
         self.networks = networks
         suffixOrder = networks.indices.sorted {

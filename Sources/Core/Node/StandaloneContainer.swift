@@ -50,8 +50,22 @@ package struct StandaloneContainer: Hashable, Sendable {
         package var hasEngineResolver = false
         /// The node's path of a resolv.conf that has to point to the resolver while it is connected.
         package var resolvConf: String?
+        /// Nil unless Compose has created it; not stored, since it is read before each use.
+        package var project: Project?
 
         package init() {}
+    }
+
+    /// The Compose project of a container.
+    package struct Project: Hashable, Sendable {
+        package let name: String
+        /// The ids of its containers, also of those that are stopped.
+        package var containers: Set<String> = []
+        /// The names of those that share a network with this one, in ascending order.
+        package var names: [String] = []
+
+        /// A project without containers.
+        package init(name: String) { self.name = name }
     }
 
     package var id: TaskID

@@ -185,6 +185,10 @@ package struct TaskPlan: Sendable {
             service: "\(task.service ?? .none)",
             stack: task.template.value.serviceAnnotations.stack
         )
+        if let project = standalone?.setup.project {
+            request.owner?.stack = Sandbox.Owner.projectPrefix + project.name
+            request.owner?.projectNames = project.names.compactMap { try? DomainName($0) }
+        }
         request.isInternal = isClosed && engineNetworks == .absent
         request.upstreams = upstreams
         request.files.resolvConf = standalone?.setup.resolvConf

@@ -226,6 +226,9 @@ struct RegistryLog: ~Copyable {
             }
             record["service"] = sandbox.owner.map { .string($0.service) }
             record["stack"] = sandbox.owner.map { .string($0.stack) }
+            if let names = sandbox.owner?.projectNames, !names.isEmpty {
+                record["projectNames"] = .strings(names.map { "\($0)" })
+            }
             return record
         case .removeSandbox(let name):
             return ["op": "removeSandbox", "name": .string(name)]
@@ -311,6 +314,9 @@ struct RegistryLog: ~Copyable {
         var request = try SandboxRequest(record["value"] ?? .null, isStored: true)
         request.owner = record["service"]?.stringValue.map {
             Sandbox.Owner(service: $0, stack: record["stack"]?.stringValue ?? "")
+        }
+        request.owner?.projectNames = (record["projectNames"]?.arrayValue ?? []).compactMap {
+            try? DomainName($0.stringValue ?? "")
         }
         let place: Sandbox.Place
         switch request.place {

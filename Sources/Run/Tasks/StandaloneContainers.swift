@@ -114,6 +114,17 @@ package final class StandaloneContainers: Sendable {
         }
     }
 
+    /// Reads the names of the projects again that have got or lost a container.
+    func followProjects(in list: [JSONValue]) {
+        for (id, entry) in content.value.entries {
+            guard let project = entry.record.setup.project,
+                case let members = Self.members(of: project.name, in: list),
+                members != project.containers
+            else { continue }
+            post(id, rewires: true) { $0.record.setup.project?.containers = members }
+        }
+    }
+
     private func networks(of id: TaskID) -> String {
         self[id]?.connections.map(\.network).joined(separator: ", ") ?? ""
     }
@@ -224,6 +235,7 @@ package final class StandaloneContainers: Sendable {
         let namespace = ContainerNamespace(owner)
         let isNew = !plane.tables.containers.contains { $0.id == OverlayID(id) && !$0.hasEnded }
         var setup = namespace.setup(of: container, isJoining: entry.joins > 0)
+        setup.project = try await project(of: container, entry.record, engine)
         // The container may have its own resolver by now, as VPN clients do.
         let isStarting = gates.isWaiting(pid)
         let isEdited = !isStarting && EngineResolvConf(of: container, by: engine)?.isChanged == true

@@ -33,6 +33,7 @@ struct TaskConnections: TaskHost {
     }
 
     func review(_ containers: [JSONValue], _ engine: EngineClient) async {
+        own.standalone.followProjects(in: containers)
         let known = own.standalone.byContainer
         await own.gates.findStrays(
             containers.filter { known[$0["Id"]?.stringValue ?? ""] == nil },

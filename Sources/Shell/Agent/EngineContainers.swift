@@ -57,7 +57,7 @@ extension EngineClient {
     }
 
     /// The engine's list of the containers that the query's filter admits.
-    func allContainers(_ filter: String = "") async throws(EngineFault) -> [JSONValue] {
+    package func allContainers(_ filter: String = "") async throws(EngineFault) -> [JSONValue] {
         let answer = try await get("/containers/json?all=1" + filter)
         guard let list = answer.arrayValue else { throw .unreadable("the list of containers") }
         return list

@@ -58,6 +58,16 @@ final class TaskNames: Sendable {
                 new.redirect = old.redirect
                 if old.place.processID == pid, (old.name, old.files) == (new.name, new.files) {
                     if old != new { try state.commit(.replaceSandbox(new), .eventual) }
+                    // Its records depend on its project, which an earlier version did not know.
+                    if old.owner?.stack != new.owner?.stack,
+                        case let known = state.registry.endpoints(ofSandbox: old.name),
+                        !known.isEmpty
+                    {
+                        try state.save(
+                            known.map { .removeEndpoint($0.id) } + [.addEndpoints(known)],
+                            .eventual
+                        )
+                    }
                     return
                 }
                 try state.commit(.removeSandbox(old.name), .eventual)
