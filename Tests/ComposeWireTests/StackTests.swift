@@ -91,6 +91,16 @@ final class StackTests {
         }
     }
 
+    @Test("a platform is this node's own, or refused")
+    func platform() throws {
+        try add("a", #""platform": "linux/amd64""#)
+        try add("b", #""platform": "linux/arm64""#)
+        #expect(
+            try mapped("a", "deploy", "placement", "constraints") == ["node.platform.arch==x86_64"]
+        )
+        #expect(stops == ["service b platform"])
+    }
+
     @Test("all refusals come at once")
     func refusals() throws {
         try add(
@@ -171,7 +181,7 @@ final class StackTests {
         around.pullable = ["app:1"]
         let first = stack.text()
         // Users' data is under this name.
-        let volume: JSONValue = "shop_db-var-db-HASH.{{.Task.Slot}}"
+        let volume: JSONValue = "shop_db-var-db-dbb18a6e.{{.Task.Slot}}"
         #expect(
             try JSONValue(parsing: first)["volumes"]?.objectValue?.last?.value["name"] == volume
         )

@@ -10,7 +10,6 @@ final class Keys {
         "volumes_from": "list the volumes themselves",
         "external_links": "put both on one external overlay network",
         "group_add": "name the group in user: \"USER:GROUP\"",
-        "platform": "remove it; a constraint on node.platform.arch chooses the nodes",
         "runtime": "set default-runtime in daemon.json",
         "gpus": "use generic_resources, or list the GPU's files under devices",
         "devices": "use generic_resources, or list the GPU's files under the service's devices",

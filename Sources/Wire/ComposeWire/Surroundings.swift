@@ -27,7 +27,7 @@ package struct Surroundings: Sendable {
     /// The project's directory.
     package let folder: String
     package var options = Options()
-    package var engine = (hasSELinux: false, logDriver: "json-file")
+    package var engine = (hasSELinux: false, logDriver: "json-file", architecture: "x86_64")
     /// Whether a bind mount without `create_host_path` has it; Compose 2 omits false, and later ones true.
     package var createsPathsByDefault = true
     package var paths: [String: Path] = [:]

@@ -75,7 +75,7 @@ struct DeployProgress {
                     "failed",
                     "it is not healthy after \(rollout.startingSeconds) s; if it needs longer, set its start_period"
                 )
-            } else if rollout.startingSeconds > 2 {
+            } else if rollout.startingSeconds > 10 {
                 rollout.detail = "waiting for its health check"
             }
             return rollout

@@ -33,7 +33,9 @@ extension Surroundings {
             )
         }
         self.init(node: info.swarm.nodeID, folder: folder)
-        engine = (info.securityOptions.contains("name=selinux"), info.loggingDriver)
+        engine = (
+            info.securityOptions.contains("name=selinux"), info.loggingDriver, info.architecture
+        )
         services = try await daemon.services().map { DeployedService($0.json) }
         for node in try await daemon.nodes() { hostnames[node.id] = node.description.hostname }
         self.networks = try await networks.map(\.json)

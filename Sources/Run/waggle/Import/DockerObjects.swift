@@ -172,7 +172,7 @@ enum Docker {
         struct Plugins: JSONFields { let authorization: [String] }
         struct Firewall: JSONFields { let driver: String }
 
-        let name, loggingDriver: String
+        let name, loggingDriver, architecture: String
         let securityOptions: [String]
         let dockerRootDir: String?
         let containersRunning: Int

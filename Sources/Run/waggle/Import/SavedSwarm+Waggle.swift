@@ -66,7 +66,7 @@ extension SavedSwarm {
     {
         var spec = service.json
         for label in service.labels.keys.sorted()
-        where label.hasPrefix("waggle.")
+        where label.hasPrefix("waggle.") && !label.hasPrefix(ServiceLabel.projectPrefix)
             && ![ServiceLabel.volumes, ServiceLabel.image].contains(label)
         {
             guard label.hasPrefix(ServiceLabel.publishPrefix),

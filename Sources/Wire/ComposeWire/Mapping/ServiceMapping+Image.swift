@@ -48,6 +48,24 @@ extension ServiceMapping {
         }
     }
 
+    /// Only this node's own platform needs no emulator, which other nodes may lack.
+    func mapPlatform() {
+        guard let platform = keys["platform"]?.stringValue else { return }
+        let own = around.engine.architecture
+        let spellings =
+            [["x86_64", "amd64"], ["aarch64", "arm64", "arm64/v8"]].first { $0.contains(own) } ?? [
+                own
+            ]
+        if !spellings.contains(where: { platform == "linux/\($0)" }) {
+            keys.tell(
+                .refusal,
+                "platform",
+                "this node is not \(platform); remove the key, or deploy on a manager that is"
+            )
+        }
+        json.add(.string("node.platform.arch==\(own)"), to: ["deploy", "placement", "constraints"])
+    }
+
     /// People also get a project's Compose file without its sources, and Compose then pulls the image.
     private func builds(_ service: JSONValue) -> Bool {
         service["build"].isSet

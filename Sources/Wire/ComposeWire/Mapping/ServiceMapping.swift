@@ -40,7 +40,6 @@ final class ServiceMapping {
             "cap_add",
             "cap_drop",
             "sysctls",
-            "oom_score_adj",
             "dns",
             "dns_search"
         )
@@ -64,6 +63,7 @@ final class ServiceMapping {
         mapLimits()
         mapSecurity()
         mapLifetime()
+        mapPlatform()
         var container = json
         container["deploy"] = json["deploy"]?["resources"]
         // The id of a build may change although nothing in it has.
