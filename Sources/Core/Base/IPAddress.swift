@@ -13,16 +13,18 @@ package struct IPv4Address: Hashable, Comparable, Sendable, CustomStringConverti
     /// Parses a dotted quad with exactly four decimal fields and no leading zeros; nil for other
     /// text.
     package init?(_ text: some StringProtocol) {
-        var total: UInt32 = 0
-        var fields = 0
-        for field in text.split(separator: ".", omittingEmptySubsequences: false) {
-            guard let byte = decimalByte(field.utf8) else { return nil }
-            total = total << 8 | UInt32(byte)
-            fields += 1
-            if fields > 4 { return nil }
+        var (total, field, digits, dots): (UInt32, UInt32, Int, Int) = (0, 0, 0, 0)
+        for byte in text.utf8 {
+            if byte == UInt8(ascii: "."), digits > 0, dots < 3 {
+                (total, field, digits, dots) = (total << 8 | field, 0, 0, dots + 1)
+                continue
+            }
+            guard (48...57).contains(byte), digits == 0 || field != 0 else { return nil }
+            (field, digits) = (field * 10 + UInt32(byte - 48), digits + 1)
+            if field > 255 { return nil }
         }
-        guard fields == 4 else { return nil }
-        value = total
+        guard dots == 3, digits > 0 else { return nil }
+        value = total << 8 | field
     }
 
     package var bytes: [UInt8] {
@@ -184,18 +186,6 @@ package enum IPAddress: Hashable, Comparable, Sendable, CustomStringConvertible 
         case (.v6, .v4): false
         }
     }
-}
-
-/// One decimal field of a dotted quad: 0 to 255, at most three digits, no leading zero.
-private func decimalByte(_ field: some Collection<UInt8>) -> UInt8? {
-    guard (1...3).contains(field.count) else { return nil }
-    var value = 0
-    for digit in field {
-        guard (48...57).contains(digit) else { return nil }
-        value = value * 10 + Int(digit - 48)
-    }
-    if field.count > 1, field.first == 48 { return nil }
-    return UInt8(exactly: value)
 }
 
 /// The eight groups of an IPv6 address in text form; nil when the text is not one.

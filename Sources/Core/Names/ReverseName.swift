@@ -11,8 +11,20 @@ package enum ReverseName {
     package static func name(of address: IPAddress) -> DomainName {
         switch address {
         case .v4(let v4):
-            let labels = v4.bytes.reversed().map { String($0) }
-            return wellKnown(labels.joined(separator: ".") + ".in-addr.arpa")
+            var wire: [UInt8] = []
+            wire.reserveCapacity(32)
+            for shift in stride(from: UInt32(0), to: 32, by: 8) {
+                let byte = UInt8(truncatingIfNeeded: v4.value >> shift)
+                wire.append(byte >= 100 ? 3 : byte >= 10 ? 2 : 1)
+                if byte >= 100 { wire.append(48 + byte / 100) }
+                if byte >= 10 { wire.append(48 + byte / 10 % 10) }
+                wire.append(48 + byte % 10)
+            }
+            wire += zone4.bytes
+            guard let name = try? DomainName(labels: wire.span) else {
+                preconditionFailure("no name for \(v4)")
+            }
+            return name
         case .v6(let v6):
             let nibbles = v6.bytes.reversed().flatMap { [$0 & 15, $0 >> 4] }
             let labels = nibbles.map { String($0, radix: 16) }

@@ -75,14 +75,13 @@ struct TableUpdate: Sendable {
         to table: NetworkTable,
         from sources: NameSources
     ) -> [(name: DomainName, block: [UInt8]?)] {
-        let names = stepsByName.keys.sorted()
-        let depth = names.map { $0.labelCount }.max() ?? 0
+        // Unordered: a maximum has no order.
+        let depth = stepsByName.keys.lazy.map { $0.labelCount }.max() ?? 0
         var levels = [[DomainName: Touched]](repeating: [:], count: depth + 1)
-        for name in names {
-            levels[name.labelCount][name] = Touched(steps: stepsByName[name] ?? [])
-        }
+        // Unordered: the results are dictionaries.
+        for (name, steps) in stepsByName { levels[name.labelCount][name] = Touched(steps: steps) }
         var edits: [(name: DomainName, block: [UInt8]?)] = []
-        edits.reserveCapacity(names.count)
+        edits.reserveCapacity(stepsByName.count)
         for level in stride(from: depth, to: 0, by: -1) {
             for name in levels[level].keys.sorted() {
                 let touched = levels[level][name] ?? Touched()
