@@ -11,13 +11,16 @@ struct SteeringTests {
         let (tables, news) = (world.tables, world.news)
         world.news = SteeringNews()
         let report = steering.run(tables, news, &world)
+        var seen = world
+        seen.tables = tables
         for container in tables.containers {
             for leg in container.legs where !report.lagging.contains(leg.network) {
                 guard let wanted = tables.services?[leg.network] else { continue }
                 for (service, backends) in world.shown(container.namespace) ?? [:]
                 where leg.address.subnet.contains(.v4(service)) {
                     #expect(
-                        Set(backends).isSubset(of: wanted[service] ?? []),
+                        Set(backends).isSubset(of: wanted[service] ?? [])
+                            || wanted[service] == [] && seen.areSilent(backends),
                         "a drain is not in effect"
                     )
                 }
@@ -30,7 +33,10 @@ struct SteeringTests {
         let wanted = Balance(
             networks: container.legs.compactMap { world.tables.services?[$0.network] }
         )
-        #expect(world.shown(container.namespace) == wanted.services)
+        var shown = world.shown(container.namespace)
+        for (service, backends) in shown ?? [:]
+        where wanted.services[service] == [] && world.areSilent(backends) { shown?[service] = [] }
+        #expect(shown == wanted.services)
     }
 
     /// A node at rest, whose first container is on the first network.

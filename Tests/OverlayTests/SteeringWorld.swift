@@ -177,7 +177,22 @@ struct SteeringWorld {
 }
 
 extension SteeringWorld: SteeredKernel {
-    mutating func senders() throws -> Set<IPv4Address>? {
+    /// Whether the tables lack all of them without saying that they have ended; only such backends may outlast their entries.
+    func areSilent(_ backends: [IPv4Address]) -> Bool {
+        backends.allSatisfy { address in
+            kernel.view.rows.contains { id, tunnels in
+                let nodes = tunnels.values.compactMap { rows in
+                    rows.neighbours[address].flatMap { rows.nodes[$0] }
+                }
+                return nodes.contains {
+                    tables.cautions.spared.contains($0) || tables.peers[id] == nil
+                }
+                    && tables.peers[id]?.contains { $0.address == address } != true
+            }
+        }
+    }
+
+    mutating func senders() throws -> Set<IPAddress>? {
         try call()
         return kernel.senders()
     }

@@ -56,6 +56,7 @@ extension SyncWorld {
             if gossip.openStreams >= 64 || streamLoss > 0 && generator.below(100) < streamLoss {
                 return
             }
+            if !takeStream() { return }
             gossip.openStreams += 1
             later(3) { gossip.openStreams -= 1 }
             deliver(from: machine, to: peer) { [self] other in
@@ -73,6 +74,11 @@ extension SyncWorld {
     }
 
     // MARK: The network
+
+    private func takeStream() -> Bool {
+        streamsLeft -= 1
+        return streamsLeft >= 0
+    }
 
     private func receiver(at address: PeerAddress, for sender: SyncMachine) -> SyncMachine? {
         machines.first { $0.address == address && $0.side == sender.side }
@@ -127,6 +133,7 @@ extension SyncWorld {
         let target = receiver(at: peer, for: machine)
         let isRefused = target?.isWarm == true && target?.daemon?.gossip == nil
         end(.streamFailed(id), after: isRefused ? 1 : Int(limit.milliseconds(since: now)))
+        if !takeStream() { return }
         switch request {
         case .ping(let ping):
             deliver(from: machine, to: peer) { other in
@@ -138,7 +145,10 @@ extension SyncWorld {
             deliver(from: machine, to: peer) { [self] other in
                 let tag = StreamID(1 << 63 | generator.next())
                 other.askers[tag] = { answer in
-                    end(answer.map { .pushPullAnswered(id, $0) } ?? .streamFailed(id), after: 1)
+                    end(
+                        answer.map { .pushPullAnswered(id, $0) } ?? .streamFailed(id),
+                        after: self.joinDelay
+                    )
                 }
                 other.membership.handle(.pushPullAsked(tag, question), at: now)
             }

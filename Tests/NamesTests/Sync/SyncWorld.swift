@@ -22,6 +22,10 @@ final class SyncWorld {
     var loss: (datagrams: UInt32, news: UInt32) = (0, 0)
     /// How many of 100 streams with tables are lost.
     var streamLoss: UInt32 = 0
+    /// How many more streams of any kind pass, joins included.
+    var streamsLeft = Int.max
+    /// The milliseconds until a push/pull is answered.
+    var joinDelay = 1
     var networkCount = 3
     /// The results of audits.
     private(set) var audits: [Int?] = []

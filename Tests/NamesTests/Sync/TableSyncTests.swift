@@ -152,27 +152,59 @@ struct TableSyncTests {
         }
     }
 
+    /// A swarm at rest with a task of each machine on each network; `lose` gets what a kernel lacks later.
+    private func fullSwarm(
+        _ seed: UInt64,
+        networks: Int,
+        lose: @escaping (String) -> Void
+    ) -> SyncWorld? {
+        let world = SyncWorld(seed: seed, machines: 2 + Int(seed + 1) % 2)
+        world.networkCount = networks
+        for machine in world.machines {
+            machine.tasks = (0..<networks).map {
+                SyncTask(number: networks * machine.place + $0, network: $0, service: 0)
+            }
+            world.start(machine)
+            world.advance(milliseconds: 400)
+        }
+        guard world.expectRest(within: 6_000) else { return nil }
+        world.observe = { [count = world.machines.count] machine in
+            for (id, services) in machine.backends
+            where services.first?.value.count != count || machine.peers[id]?.count ?? 0 < count - 1
+            {
+                lose("n\(machine.place) on \(id)")
+            }
+        }
+        return world
+    }
+
+    @Test(
+        "a restart takes no backend or row from either side while only datagrams pass",
+        arguments: 1...3
+    )
+    func lostStreams(passing: Int) {
+        for seed in Self.seeds(12) {
+            var gaps: Set<String> = []
+            guard let world = fullSwarm(seed, networks: 18, lose: { gaps.insert($0) }) else {
+                continue
+            }
+            world.stop(world.machines[1])
+            (world.streamsLeft, world.joinDelay) = (passing, [400, 60, 1][Int(seed % 3)])
+            world.start(world.machines[1])
+            world.advance(milliseconds: 12_000 + world.below(60_000))
+            world.streamsLeft = .max
+            world.expectRest(within: 10_000)
+            world.advance(milliseconds: 35_000)
+            #expect(gaps.isEmpty, "seed \(seed)")
+        }
+    }
+
     @Test("with 300 networks and lost streams, a restart takes no task from any kernel")
     func manyNetworks() {
         for seed in Self.seeds(6) {
-            let world = SyncWorld(seed: seed, machines: 2 + Int(seed + 1) % 2)
-            world.networkCount = 300
-            for machine in world.machines {
-                machine.tasks = (0..<300).map {
-                    SyncTask(number: 300 * machine.place + $0, network: $0, service: 0)
-                }
-                world.start(machine)
-                world.advance(milliseconds: 400)
-            }
-            guard world.expectRest(within: 6_000) else { continue }
             var gaps: Set<String> = []
-            world.observe = { [count = world.machines.count] machine in
-                for (id, services) in machine.backends
-                where services.first?.value.count != count
-                    || machine.peers[id]?.count ?? 0 < count - 1
-                {
-                    gaps.insert("n\(machine.place) on \(id)")
-                }
+            guard let world = fullSwarm(seed, networks: 300, lose: { gaps.insert($0) }) else {
+                continue
             }
             let machine = world.machines[world.below(2)]
             world.stop(machine)

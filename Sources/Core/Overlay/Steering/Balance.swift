@@ -26,6 +26,32 @@ package struct Balance: Hashable, Sendable {
     /// At least the number of its services.
     package var count: Int { networks.reduce(ports.count) { $0 + $1.count } }
 
+    /// Leaves each service without backends those of these addresses that it has had; returns whether it did.
+    ///
+    /// Gossip's silence does not say that a task has ended, and without a backend every connection fails.
+    mutating func keep(
+        _ doubted: Set<IPv4Address>,
+        of old: Balance,
+        besides closed: [NodePort: [CIDR]?]
+    ) -> Bool {
+        if doubted.isEmpty { return false }
+        func kept<Service>(
+            _ old: [Service: [IPv4Address]],
+            _ new: [Service: [IPv4Address]]
+        ) -> [Service: [IPv4Address]] {
+            old.mapValues { $0.filter(doubted.contains) }.filter {
+                !$0.value.isEmpty && new[$0.key] == []
+            }
+        }
+        let (ofServices, ofPorts) = (
+            kept(old.services, services), kept(old.ports, ports).filter { closed[$0.key] == nil }
+        )
+        if ofServices.isEmpty, ofPorts.isEmpty { return false }
+        networks.insert(ofServices, at: 0)
+        ports.merge(ofPorts) { $1 }
+        return true
+    }
+
     /// Nil if the flow goes to no service.
     func backends(of flow: Flow) -> [IPv4Address]? {
         flow.port.flatMap { ports[$0] } ?? networks.lazy.compactMap { $0[flow.destination] }.first

@@ -22,6 +22,9 @@ struct PeerRows: Sendable {
     /// The addresses to which packets get through; nil if that is not known.
     private(set) var reached: Set<IPv4Address>?
 
+    /// The addresses that only have rows because their nodes are spared, or their table has not arrived.
+    private(set) var doubted: Set<IPv4Address> = []
+
     init(_ source: Source) { self.source = source }
 
     /// The other nodes that have rows, or will.
@@ -57,7 +60,7 @@ struct PeerRows: Sendable {
         let (addresses, hardware) = (Set(own.map(\.address.address)), Set(own.map(\.hardware)))
         let old = wanted
         var lost: [IPv4Address] = []
-        wanted = [:]
+        (wanted, doubted) = ([:], [])
         for (subnet, number) in new.network.tunnels.sorted(by: { $0.key < $1.key }) {
             let name = NetworkTunnels.name(number)
             let former = old[name]?.peers ?? []
@@ -76,6 +79,14 @@ struct PeerRows: Sendable {
                 )
             }
             wanted[name] = rows
+            let left = kept.filter {
+                rows.node(of: $0.address) == $0.node
+            }
+            if !left.isEmpty {
+                doubted.formUnion(
+                    Set(left.map(\.address)).subtracting((new.peers ?? []).map(\.address))
+                )
+            }
             lost += former.filter { rows.node(of: $0.address) != $0.node }.map(\.address)
         }
         return lost

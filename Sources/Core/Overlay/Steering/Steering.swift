@@ -115,14 +115,19 @@ package struct Steering: Sendable {
             let known = all.map { services[$0] == nil ? nil : $0 }
             let parts = container.id == .mesh ? ofMesh : all.compactMap { differences[$0] }
             let isCurrent = before[path] == known && !news.changed.contains(.container(path))
+            var isKeeping = false
             let isDone =
                 isCurrent && parts.isEmpty
                 || report.attempt(.container(container.id)) {
                     // The networks of another program may share addresses.
                     let isExact = isCurrent && !container.isForeign && !known.contains(nil)
-                    try update(container, by: parts, isExact: isExact, tables, &kernel)
+                    isKeeping = try update(container, by: parts, isExact: isExact, tables, &kernel)
                 }
-            if isDone { current[path] = known } else { report.lagging.formUnion(all) }
+            if !isDone {
+                report.lagging.formUnion(all)
+            } else if !isKeeping {
+                current[path] = known
+            }
         }
         paths.close(isComplete: tables.isComplete, &kernel, &report)
         return report
@@ -166,13 +171,15 @@ package struct Steering: Sendable {
     }
 
     /// `isExact`: whether the differences are all that the container's filter lacks.
+    ///
+    /// Returns whether it keeps backends that the tables lack, so that the next pass has to read it again.
     private func update(
         _ container: AttachedContainer,
         by differences: [Difference],
         isExact: Bool,
         _ tables: OverlayTables,
         _ kernel: inout some SteeredKernel
-    ) throws {
+    ) throws -> Bool {
         let path = container.namespace
         var (change, sweep) = (BalanceChange(), Sweep())
         for difference in differences {
@@ -187,8 +194,15 @@ package struct Steering: Sendable {
             container.id == .mesh
             ? Balance(ports: ports.chosen)
             : Balance(networks: container.legs.compactMap { services[$0.network]?.chosen })
-        if isExact, try change.isEmpty || kernel.change(change, to: new, in: path) { return }
-        guard let shown = try kernel.balance(in: path) else { return }
+        let doubted = container.legs.compactMap { paths.networks[$0.network]?.doubted }.reduce(
+            Set<IPv4Address>()
+        ) { $0.union($1) }
+        let isPlain =
+            isExact && doubted.isDisjoint(with: change.services.left)
+            && doubted.isDisjoint(with: change.ports.left)
+        if isPlain, try change.isEmpty || kernel.change(change, to: new, in: path) { return false }
+        guard let shown = try kernel.balance(in: path) else { return false }
+        let isKeeping = new.keep(doubted, of: shown, besides: tables.cautions.awaitedLimits)
         for leg in container.legs where services[leg.network] == nil {
             let subnets = tables.networks.first { $0.id == leg.network }?.gateways.map(\.subnet)
             new.ports = shown.ports
@@ -202,5 +216,6 @@ package struct Steering: Sendable {
         guard try kernel.change(change, to: new, in: path) else { throw Contested() }
         sweep.merge(Sweep(change))
         isRead = true
+        return isKeeping
     }
 }

@@ -29,6 +29,11 @@ struct MemberWatch {
     /// When members announced a restart.
     private var restarts: [NodeName: Moment] = [:]
     var returning = ReturningNodes()
+    /// The other nodes that have joined, until they are forgotten.
+    var others: Set<NodeName> = []
+
+    /// Whether another node is there to send its tables.
+    var hasCompany: Bool { !others.isSubset(of: absent) }
 
     mutating func judge(_ news: MemberNews) -> Verdict? {
         switch news.event {
@@ -44,6 +49,7 @@ struct MemberWatch {
             restarts[node] = nil
             return (node, true)
         case .reaped(let node):
+            others.remove(node)
             restarts[node] = nil
             fallthrough
         case .joined(let node), .recovered(let node):

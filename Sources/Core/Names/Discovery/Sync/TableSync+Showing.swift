@@ -5,7 +5,9 @@ import Gossip
 extension TableSync {
     /// Whether a table may replace what the kernel had before the daemon's start.
     private func isWhole(_ table: Table) -> Bool {
-        let isPatient = run?.expectsOthers == true && shown.patientUntil != nil
+        // A member that has joined since owes the table, however long its answer takes.
+        let isPatient =
+            run?.expectsOthers == true && (shown.patientUntil != nil || members.hasCompany)
         return table.progress == .complete || table.progress == .alone && !isPatient
     }
 
@@ -14,7 +16,9 @@ extension TableSync {
     /// A table that a member still owes stays unknown.
     mutating func losePatience() {
         shown.patientUntil = nil
-        shown.kept = shown.kept.filter { tables[$0]?.hasNames == false }
+        shown.kept = shown.kept.filter { id in
+            tables[id].map { !$0.hasNames || !isWhole($0) } ?? false
+        }
         turn.peers.formUnion(tables.keys)
         turn.hasAllBackends = true
     }

@@ -176,6 +176,7 @@ package struct TableSync: ~Copyable {
         for news in all {
             guard case .joined(let node) = news.event, node != run.own else { continue }
             hasNewMember = true
+            members.others.insert(node)
             if isTwin(news.meta, of: run), faults.nextIdentity == nil { faults.nextIdentity = now }
         }
         // NetworkDB asks again by itself on the node that joins, but not on the one that is joined.
@@ -186,7 +187,9 @@ package struct TableSync: ~Copyable {
         var verdicts = all.compactMap { members.judge($0) }
         if run.isOfSwarm { verdicts = members.returning.follow(verdicts, at: now) }
         turn.effect.merge(registry.degrade(verdicts))
-        if members.absent != absent { turn.peers.formUnion(tables.keys) }
+        if members.absent == absent { return }
+        turn.peers.formUnion(tables.keys)
+        if !shown.kept.isEmpty { turn.hasAllBackends = true }
     }
 
     /// Whether a member is a clone of this machine: no earlier run of this node has started later.
