@@ -111,7 +111,9 @@ eventually() {
 give_up() {
     echo "FAILED: $1"
     tail -n 20 "$work/output"
-    on 1 'journalctl -n 30 --no-pager -u waggle -u docker' || true
+    for n in 1 2; do
+        [ ! -e "$work/node$n.pid" ] || on "$n" 'journalctl -n 30 --no-pager -u waggle -u docker' || true
+    done
     exit 1
 }
 
