@@ -19,6 +19,7 @@ extension Field {
         try start([
             ("knotd", startKnot), ("nsd", startNSD), ("dnsmasq", { try self.startDnsmasq($0) }),
             ("unbound", { try self.startUnbound($0) }),
+            ("coredns", { try self.startCoreDNS($0) }),
         ])
     }
 
@@ -34,6 +35,7 @@ extension Field {
         return try start([
             ("dnsmasq", { try self.startDnsmasq($0, ["--server=127.0.0.1#\(upstream)"]) }),
             ("unbound", { try self.startUnbound($0, zone) }),
+            ("coredns", { try self.startCoreDNS($0, "forward . 127.0.0.1:\(upstream)") }),
         ])
     }
 
@@ -69,6 +71,20 @@ extension Field {
             """
         )
         return try start("knotd", [program, "-c", configuration], place)
+    }
+
+    private func startCoreDNS(_ program: String, _ more: String = "") throws -> Peer? {
+        let place = Peer.Place(port: takePort())
+        let zone = try write("coredns.zone", Self.zoneText)
+        let configuration = try write(
+            "Corefile",
+            ".:\(place.port) {\nbind 127.0.0.1\nfile \(zone) bench\n\(more)\n}\n"
+        )
+        return try start(
+            "coredns",
+            ["/usr/bin/env", "GOMAXPROCS=1", program, "-quiet", "-conf", configuration],
+            place
+        )
     }
 
     private func startNSD(_ program: String) throws -> Peer? {

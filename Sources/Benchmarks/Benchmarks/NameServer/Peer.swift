@@ -100,8 +100,11 @@ struct Peer {
 
     /// A program's path; nil if it is not installed.
     static func path(of program: String) -> String? {
-        ["/usr/sbin", "/usr/bin", "/usr/local/sbin", "/usr/local/bin"].map { "\($0)/\(program)" }
-            .first { FileManager.default.isExecutableFile(atPath: $0) }
+        let others = (ProcessInfo.processInfo.environment["PATH"] ?? "").split(separator: ":")
+        return (["/usr/sbin", "/usr/bin", "/usr/local/sbin", "/usr/local/bin"] + others).map {
+            "\($0)/\(program)"
+        }
+        .first { FileManager.default.isExecutableFile(atPath: $0) }
     }
 }
 
