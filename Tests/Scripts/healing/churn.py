@@ -9,7 +9,8 @@ Long TCP connections on 80 networks and UDP senders go on all the time, and a pi
 Local builds are deployed and pruned, a job runs each minute, and the managers serve a zone.
 Meanwhile the doctor runs again and again, and may name no cause that was not planted. After the last round it
 has to name services that were broken on purpose, until they are repaired.
-The seed chooses the faults and the commands; their timing is the machine's. Root only.
+The seed chooses the faults and the commands, and an odd one IPv6 between the nodes; the timing is the machine's.
+Root only.
 With HOLD=1 the machines stay after a failure.
 """
 
@@ -115,7 +116,7 @@ def main(waggle: str, minutes: float, seed: int) -> None:
     print(f"seed {seed}", flush=True)
     dice = random.Random(seed)
     os.environ["WAGGLE_DNS_EXTERNAL_ZONE"] = zone.NAME
-    with laboratory(waggle, 4) as lab:
+    with laboratory(waggle, 4, family=["ip", "ip6"][seed % 2]) as lab:
         for machine in lab.machines:
             machine.get("/info")
         before = [checks.descriptors(machine) for machine in lab.machines]

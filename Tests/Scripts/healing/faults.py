@@ -112,27 +112,33 @@ def power_cut(fault: Fault) -> None:
 
 def partition(fault: Fault) -> None:
     """The machine and all others do not reach each other."""
-    address = fault.machine.address
-    fault.drop(f"ip saddr {address}", f"ip daddr {address}", problem="gossip: no other member|swarm: |quorum")
+    address = fault.machine.advertised
+    fault.drop(
+        f"{fault.machine.lab.family} saddr {address}",
+        f"{fault.machine.lab.family} daddr {address}",
+        problem="gossip: no other member|swarm: |quorum",
+    )
 
 
 def one_way(fault: Fault) -> None:
     """One other machine gets nothing from this one."""
-    fault.drop(f"ip saddr {fault.machine.address} ip daddr {fault.other.address}")
+    fault.drop(
+        f"{fault.machine.lab.family} saddr {fault.machine.advertised} {fault.machine.lab.family} daddr {fault.other.advertised}"
+    )
 
 
 def loss(fault: Fault) -> None:
     """A fifth of the machine's packets are lost."""
-    fault.drop(f"ip saddr {fault.machine.address} numgen random mod 5 0")
+    fault.drop(f"{fault.machine.lab.family} saddr {fault.machine.advertised} numgen random mod 5 0")
 
 
 def lost_address(fault: Fault) -> None:
     """The machine has no address for a while."""
-    block = f"{fault.machine.address}/24"
+    block = fault.machine.block
     # A node that has just started may not have seen it yet.
     time.sleep(2)
     fault.machine.ip("address", "delete", block, "dev", "eth0")
-    fault.last(f"no longer has the address {fault.machine.address}")
+    fault.last(f"no longer has the address {fault.machine.advertised}")
     fault.machine.ip("address", "add", block, "dev", "eth0")
 
 

@@ -100,6 +100,9 @@ class Machine:
         self.lab = lab
         self.name = "abcdefgh"[number]
         self.address = f"192.0.2.{number + 1}"
+        # Clients always use IPv4.
+        self.advertised = f"2001:db8::{number + 1}" if lab.family == "ip6" else self.address
+        self.block = f"{self.advertised}/{64 if lab.family == 'ip6' else 24}"
         self.space = f"{lab.middle}-{self.name}"
         self.folder = lab.work / self.name
         self.state, self.runtime = self.folder / "state", self.folder / "run"
@@ -129,6 +132,8 @@ class Machine:
         run("ip", "link", "add", "eth0", "netns", self.space, "type", "veth", "peer", self.name * 2, "netns", middle)
         run("ip", "-n", middle, "link", "set", self.name * 2, "master", "br0", "up")
         self.ip("address", "add", f"{self.address}/24", "dev", "eth0")
+        if self.lab.family == "ip6":
+            self.ip("address", "add", self.block, "dev", "eth0", "nodad")
         self.ip("link", "set", "eth0", "up")
 
     def _expect(self, word: str) -> None:
@@ -272,22 +277,25 @@ class Lab:
         self.waggle, self.work, self.engines = waggle, work, engines
         self.middle = f"healing{os.getpid()}"
         self.machines: list[Machine] = []
+        # That of the addresses between the machines, as nft names it.
+        self.family = "ip"
 
     def form(self, managers: int) -> None:
         """Creates a swarm whose first machines are managers."""
         first = self.machines[0]
-        first.docker("swarm", "init", "--advertise-addr", first.address)
+        first.docker("swarm", "init", "--advertise-addr", first.advertised)
         for number, machine in enumerate(self.machines[1:], 1):
             self.join(machine, first, "manager" if number < managers else "worker")
 
     def join(self, machine: Machine, manager: Machine, role: str) -> None:
         """Lets a machine join through a manager."""
         token = manager.docker("swarm", "join-token", "-q", role).stdout.strip()
-        machine.docker("swarm", "join", "--token", token, f"{manager.address}:2377")
+        host = f"[{manager.advertised}]" if self.family == "ip6" else manager.advertised
+        machine.docker("swarm", "join", "--token", token, f"{host}:2377")
 
 
 @contextlib.contextmanager
-def laboratory(waggle: str, count: int, engines: str = "alone") -> Iterator[Lab]:
+def laboratory(waggle: str, count: int, engines: str = "alone", family: str = "ip") -> Iterator[Lab]:
     """Machines whose daemons run; after a failure, their logs stay. `engines` is for fixtures/docker/engine."""
     os.environ["PATH"] = f"{ROOT}/.build-tools/bin:{os.environ['PATH']}"
     missing = [name for name in ("dockerd", "docker", "busybox", "dig", "nft", "wg") if not shutil.which(name)]
@@ -295,10 +303,12 @@ def laboratory(waggle: str, count: int, engines: str = "alone") -> Iterator[Lab]
         sys.exit(f"waggle: this needs root, the executable {waggle}, and the packages of `.ci/install peers`")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     lab = Lab(os.path.abspath(waggle), pathlib.Path(tempfile.mkdtemp(prefix="healing-")), engines)
+    lab.family = family
     with contextlib.ExitStack() as stack:
         run("ip", "netns", "add", lab.middle)
         stack.callback(run, "ip", "netns", "delete", lab.middle)
-        for words in ("link add br0 type bridge", f"address add {UPSTREAM}/24 dev br0", "link set br0 up"):
+        addresses = [f"address add {UPSTREAM}/24 dev br0", "address add 2001:db8::fe/64 dev br0 nodad"]
+        for words in ("link add br0 type bridge", *addresses, "link set br0 up"):
             run("ip", "-n", lab.middle, *words.split())
         words_of_upstream = [sys.executable, str(ROOT / "fixtures/demo/upstream.py"), str(lab.work / "port"), UPSTREAM]
         upstream = subprocess.Popen(["nsenter", f"--net=/run/netns/{lab.middle}", *words_of_upstream, "53"])

@@ -43,7 +43,7 @@ def stack(name: str, dice: random.Random) -> str:
         python = ["/usr:/usr:ro", "/lib:/lib:ro", "/lib64:/lib64:ro"]
         document["networks"]["net"] = {"driver_opts": {"encrypted": ""}}
         document["services"] = {
-            "agent": service(None, ports=["8081:80"]),
+            "agent": service(None, ports=["8081:80"], deploy={"labels": {"waggle.balance": "local"}}),
             "echo": service(1, ports=["8082:7/udp"], command=["/usr/bin/python3", "-c", ECHO], volumes=python),
         }
     return json.dumps(document)

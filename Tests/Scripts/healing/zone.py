@@ -22,12 +22,13 @@ def check(lab: Lab, services: dict[str, Any]) -> None:
     managers = [machine for machine in lab.machines if machine.get("/info")["Swarm"]["ControlAvailable"]]
     wanted: dict[tuple[str, str], set[str] | str] = {(f"{name}.{NAME}", "A"): "NXDOMAIN" for name in SERVICES}
     wanted[NAME, "NS"] = {f"{machine.name}.node.{NAME}." for machine in managers}
-    wanted |= {(f"{machine.name}.node.{NAME}", "A"): {machine.address} for machine in lab.machines}
+    kind = "AAAA" if lab.family == "ip6" else "A"
+    wanted |= {(f"{machine.name}.node.{NAME}", kind): {machine.advertised} for machine in lab.machines}
     for service in services.values():
         if service["Endpoint"].get("Ports"):
             wanted[f"{service['Spec']['Name']}.{NAME}", "A"] = {machine.address for machine in lab.machines}
     for manager in managers:
         for question, answer in wanted.items():
-            found = ask(lab, manager.address, *question)
+            found = ask(lab, manager.advertised, *question)
             if found != answer:
                 raise Failure(f"{manager.name} answers {question} with {found}, not with {answer}")
