@@ -21,7 +21,7 @@ struct ConfigurationDocumentationTests {
 
     @Test("every key in the table is accepted in the file")
     func keys() {
-        #expect(Self.rows.count == 41)
+        #expect(Self.rows.count == 43)
         for row in Self.rows {
             let document = row.key.split(separator: ".").reversed().reduce("\"?\"") { inner, word in
                 "{\"\(word)\": \(inner)}"
@@ -35,7 +35,7 @@ struct ConfigurationDocumentationTests {
     func variables() {
         for row in Self.rows {
             let words = row.key.split(separator: ".").map { word in
-                word.reduce(into: "") { name, letter in
+                word.replacing("IPv6", with: "Ipv6").reduce(into: "") { name, letter in
                     name += letter.isUppercase ? "_\(letter)" : letter.uppercased()
                 }
             }

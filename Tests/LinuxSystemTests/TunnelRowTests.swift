@@ -32,7 +32,7 @@ struct TunnelRowTests {
             let socket = try await Self.socket(in: space)
             let address = IPv4Address(10, 0, 0, 7)
             let set: [TunnelRow] = [
-                .node(IPv4Address(192, 0, 2, 2), of: Self.hardware),
+                .node(.v4(IPv4Address(192, 0, 2, 2)), of: Self.hardware),
                 .neighbour(address, Self.hardware),
             ]
             let text = "02:42:0a:00:00:07 dev vxlan1"
@@ -53,7 +53,7 @@ struct TunnelRowTests {
 
             try socket.set(set, of: "vxlan1")
             #expect(try await Self.rows(space) == expected)
-            try socket.set([.node(IPv4Address(192, 0, 2, 3), of: Self.hardware)], of: "vxlan1")
+            try socket.set([.node(.v4(IPv4Address(192, 0, 2, 3)), of: Self.hardware)], of: "vxlan1")
             let moved = expected.map { $0.replacing("192.0.2.2", with: "192.0.2.3") }
             #expect(try await Self.rows(space) == moved)
         }
@@ -68,7 +68,9 @@ struct TunnelRowTests {
             }
             #expect(missing?.description.hasPrefix("vxlan2: No such device") == true)
             // More refusals than a socket's usual buffer has room for.
-            let wrong = (0..<2_000).map { _ in TunnelRow.node(IPv4Address(192, 0, 2, 2), of: [1]) }
+            let wrong = (0..<2_000).map { _ in
+                TunnelRow.node(.v4(IPv4Address(192, 0, 2, 2)), of: [1])
+            }
             let right = TunnelRow.neighbour(IPv4Address(10, 0, 0, 7), Self.hardware)
             let refusal = #expect(throws: NetlinkRefusal.self) {
                 try socket.set(wrong + [right], of: "vxlan1")

@@ -21,7 +21,7 @@ struct EncryptionPlanTests {
             legs: [leg]
         )
         var tables = OverlayTables(networks: [network], containers: [container])
-        tables.tunnel = TunnelEnd(address: IPv4Address(192, 0, 2, 1), port: 4789, mtu: 1500)
+        tables.tunnel = TunnelEnd(address: .v4(IPv4Address(192, 0, 2, 1)), port: 4789, mtu: 1500)
         tables.encryption = Encryption(
             device: "wg-a",
             privateKey: try Self.key("a"),
@@ -58,7 +58,7 @@ struct EncryptionPlanTests {
     func peer() throws {
         var (tables, view) = (try tables(), KernelView())
         for operation in operations(view, tables) { view.apply(operation) }
-        tables.encryption?.peers[IPv4Address(192, 0, 2, 2)] = try Self.key("c")
+        tables.encryption?.peers[.v4(IPv4Address(192, 0, 2, 2))] = try Self.key("c")
         let actions = operations(view, tables).map(\.action)
         let (encryption, end) = (try #require(tables.encryption), try #require(tables.tunnel))
         #expect(actions.dropLast() == [.wait(milliseconds: 25), .setWireGuard(encryption, end)])
@@ -69,7 +69,11 @@ struct EncryptionPlanTests {
         var tables = try tables()
         var waits: Set<Int32> = []
         for host in UInt8(1)...8 {
-            tables.tunnel = TunnelEnd(address: IPv4Address(192, 0, 2, host), port: 4789, mtu: 1500)
+            tables.tunnel = TunnelEnd(
+                address: .v4(IPv4Address(192, 0, 2, host)),
+                port: 4789,
+                mtu: 1500
+            )
             let actions = operations(KernelView(), tables).map(\.action)
             for case .wait(let time) in actions.prefix(while: {
                 $0 != .addWireGuard("wg-a", mtu: 1440)

@@ -58,9 +58,11 @@ extension ModelKernel {
 }
 
 extension ModelKernel: SteeredKernel {
-    func senders() -> Set<IPv4Address>? { rules[.tunnels] == nil ? nil : accepted }
+    func senders() -> Set<IPAddress>? {
+        rules[.tunnels] ?? rules[.tunnels6] == nil ? nil : accepted
+    }
 
-    mutating func changeSenders(adding: [IPv4Address], removing: [IPv4Address]) throws {
+    mutating func changeSenders(adding: [IPAddress], removing: [IPAddress]) throws {
         try check(senders()?.isSuperset(of: removing) == true, "no such senders")
         accepted = accepted.union(adding).subtracting(removing)
     }

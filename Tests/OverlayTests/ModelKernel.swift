@@ -46,7 +46,7 @@ struct ModelKernel: Equatable {
     var spaces: [OverlayPlace: Space] = [.node: Space()]
     private(set) var rules: [NodeRules.Table: ShownRules] = [:]
     /// The nodes in the rules for tunnels.
-    var accepted: Set<IPv4Address> = []
+    var accepted: Set<IPAddress> = []
     var forwardFilter: ForwardFilter?
 
     /// What the data plane reads.
@@ -204,7 +204,7 @@ struct ModelKernel: Equatable {
         case .removeRules(let table):
             try check(rules[table] != nil, "no rules")
             rules[table] = nil
-            if table == .tunnels { accepted = [] }
+            if table.hasNodes { accepted = [] }
         case .loadFilter(let role):
             var filter = spaces[place]?.filter ?? Filter(role: role)
             (filter.role, filter.isRead) = (role, false)
@@ -221,6 +221,7 @@ struct ModelKernel: Equatable {
         case .wait: break
         case .addWireGuard, .setWireGuard, .addDefaultRoute:
             throw Refusal(description: "the model has no WireGuard")
+        case .ipv6: break
         case .setFirewallZone: throw Refusal(description: "firewalld is not running")
         }
     }

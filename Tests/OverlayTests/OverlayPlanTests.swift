@@ -375,13 +375,13 @@ struct OverlayPlanTests {
         #expect(try owners() == ["c2"])
         tables.containers[1].hasEnded = true
         #expect(try owners() == ["c2"])
-        func peer(_ node: IPv4Address) throws -> OverlayPeer {
+        func peer(_ node: IPAddress) throws -> OverlayPeer {
             try #require(OverlayPeer(address: address.address, node: node))
         }
         // This node's own record, then that of another one.
         tables.peers = [network: [try peer(World.ends[0].address)]]
         #expect(try owners() == ["c2"])
-        tables.peers = [network: [try peer(IPv4Address(192, 0, 2, 9))]]
+        tables.peers = [network: [try peer(.v4(IPv4Address(192, 0, 2, 9)))]]
         #expect(try owners() == [])
     }
 

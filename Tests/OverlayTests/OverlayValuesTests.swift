@@ -31,18 +31,18 @@ struct OverlayValuesTests {
     func peers() throws {
         let address = IPv4Address(10, 0, 0, 5)
         let node = IPv4Address(192, 0, 2, 1)
-        let peer = try #require(OverlayPeer(address: address, node: node))
+        let peer = try #require(OverlayPeer(address: address, node: .v4(node)))
         #expect(peer.hardware.bytes == [2, 0x42, 10, 0, 0, 5])
         #expect(HardwareAddress(peer.hardware.bytes) == peer.hardware)
         #expect(HardwareAddress([1, 2, 3]) == nil)
         for wrong in [IPv4Address(0), IPv4Address(224, 0, 0, 1), IPv4Address(.max)] {
-            #expect(OverlayPeer(address: wrong, node: node) == nil)
-            #expect(OverlayPeer(address: address, node: wrong) == nil)
+            #expect(OverlayPeer(address: wrong, node: .v4(node)) == nil)
+            #expect(OverlayPeer(address: address, node: .v4(wrong)) == nil)
         }
         // The first one would make a tunnel flood everything to this node.
         for bytes: [UInt8] in [[0, 0, 0, 0, 0, 0], [1, 0, 0x5e, 0, 0, 1]] {
             let hardware = try #require(HardwareAddress(bytes))
-            #expect(OverlayPeer(address: address, hardware: hardware, node: node) == nil)
+            #expect(OverlayPeer(address: address, hardware: hardware, node: .v4(node)) == nil)
         }
     }
 }

@@ -28,9 +28,9 @@ extension OverlayPlanTests {
         }
         /// This node's address and port for tunnels at different times.
         static let ends = [
-            TunnelEnd(address: IPv4Address(192, 0, 2, 1), port: 4789, mtu: 1500),
-            TunnelEnd(address: IPv4Address(192, 0, 2, 1), port: 4790, mtu: nil),
-            TunnelEnd(address: IPv4Address(192, 0, 2, 2), port: 4789, mtu: 1400),
+            TunnelEnd(address: .v4(IPv4Address(192, 0, 2, 1)), port: 4789, mtu: 1500),
+            TunnelEnd(address: .v4(IPv4Address(192, 0, 2, 1)), port: 4790, mtu: nil),
+            TunnelEnd(address: .v4(IPv4Address(192, 0, 2, 2)), port: 4789, mtu: 1400),
         ]
 
         var generator: SeededGenerator
@@ -69,7 +69,7 @@ extension OverlayPlanTests {
                     peers[network.id, default: []] += (0..<8).compactMap { _ in
                         let host = IPv4Address(gateway.address.value + generator.below(20))
                         let node = IPv4Address(192, 0, 2, UInt8(2 + generator.below(3)))
-                        return OverlayPeer(address: host, node: node)
+                        return OverlayPeer(address: host, node: .v4(node))
                     }
                 }
             }

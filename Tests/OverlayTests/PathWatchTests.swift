@@ -18,7 +18,7 @@ struct PathWatchTests {
         let peers = (0..<UInt32(count)).compactMap { number in
             OverlayPeer(
                 address: IPv4Address(0x0a00_0100 + number),
-                node: IPv4Address(0xc0a8_0001 + number)
+                node: .v4(IPv4Address(0xc0a8_0001 + number))
             )
         }
         tables.peers[id] = peers

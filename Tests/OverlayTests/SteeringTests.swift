@@ -103,7 +103,9 @@ struct SteeringTests {
 
         let id = SteeringWorld.networks[0].id
         let address = try #require(before.view.rows[id]?.first?.value.neighbours.keys.min())
-        let owner = try #require(OverlayPeer(address: address, node: IPv4Address(192, 0, 2, 99)))
+        let owner = try #require(
+            OverlayPeer(address: address, node: .v4(IPv4Address(192, 0, 2, 99)))
+        )
         world.tables.peers[id] = [owner]
         pass(&steering, &world)
         #expect(world.kernel.view.rows[id]?.first?.value.nodes[owner.hardware] == owner.node)

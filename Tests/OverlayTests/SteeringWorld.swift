@@ -84,7 +84,7 @@ struct SteeringWorld {
             count += 1
             let address = IPv4Address(network.gateways[0].address.value + count)
             let node = IPv4Address(192, 0, 2, UInt8(2 + dice.below(20)))
-            late.append((id, try #require(OverlayPeer(address: address, node: node))))
+            late.append((id, try #require(OverlayPeer(address: address, node: .v4(node)))))
             live.insert(address)
             let kept = backends.dropFirst(Int(dice.below(2)))
             tables.services?[id, default: [:]][service] = kept + [address]
@@ -197,7 +197,7 @@ extension SteeringWorld: SteeredKernel {
         return kernel.senders()
     }
 
-    mutating func changeSenders(adding: [IPv4Address], removing: [IPv4Address]) throws {
+    mutating func changeSenders(adding: [IPAddress], removing: [IPAddress]) throws {
         try call()
         try kernel.changeSenders(adding: adding, removing: removing)
     }

@@ -88,6 +88,18 @@ struct SwarmScenarioTests {
     @Test("a container that is created from what inspect has shown behaves as before")
     func recreating() async throws { try await run("recreating") }
 
+    @Test(
+        "a Compose project moves to the swarm with its data",
+        Requirement.tools("docker-registry")
+    )
+    func deploy() async throws { try await run("deploy") }
+
+    @Test("nodes with only IPv6 form a swarm, and give containers a way out")
+    func ipv6() async throws { try await run("ipv6") }
+
+    @Test("the nearest task and the own project's names come first")
+    func nearest() async throws { try await run("nearest") }
+
     @Test("a plan says what the deploy then does")
     func plan() async throws { try await run("plan") }
 

@@ -14,6 +14,7 @@ enum SessionSamples {
         join.request = Array("request".utf8)
         join.token = "SWMTKN-1-a-b"
         join.availability = .drain
+        join.family = "IPv6"
         var hello = Hello()
         hello.address = "10.0.0.2"
         hello.level = .current
@@ -150,6 +151,7 @@ enum SessionSamples {
         addresses.ports = [Full.port, PortConfig(target: 80, published: 8080)]
         addresses.ports.append(PortConfig(target: 5432, published: 5432))
         addresses.limits = [PortLimit(port: 5432, blocks: [block])]
+        addresses.prefersLocal = true
         change.services = [addresses]
         var (names, service) = (NetworkNames(network: network), ServiceNames(id: addresses.id))
         (service.name, service.aliases, service.stack) = ("shop_web", ["web"], "shop")
@@ -160,6 +162,7 @@ enum SessionSamples {
         (peer.name, peer.key, peer.meshAddress) = ("two", "key", "10.0.0.3")
         peer.presence = .up
         change.peers = [peer]
+        change.drains = change.tasks.prefix(1).map { TaskDrain(task: $0.id, milliseconds: 18_000) }
         let mesh = try #require(InterfaceAddress("10.0.1.8/24"))
         change.mesh = TaskAttachment(network: network, addresses: [mesh])
         change.files = try files()

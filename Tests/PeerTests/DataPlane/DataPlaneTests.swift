@@ -181,11 +181,11 @@ struct DataPlaneTests {
                 containers: [try spaces.container(0, "10.0.0.10")]
             )
             let address = IPv4Address(192, 0, 2, 1)
-            tables.tunnel = TunnelEnd(address: address, port: 4789, mtu: 1500)
+            tables.tunnel = TunnelEnd(address: .v4(address), port: 4789, mtu: 1500)
             let other = IPv4Address(192, 0, 2, 2)
             tables.peers = [
                 NodeSpaces.networks[0].id: (20..<22).compactMap {
-                    OverlayPeer(address: IPv4Address(10, 0, 0, $0), node: other)
+                    OverlayPeer(address: IPv4Address(10, 0, 0, $0), node: .v4(other))
                 }
             ]
             let complete = tables

@@ -40,7 +40,7 @@ struct LinkedNodes: Sendable {
     func joined(_ node: Int) async throws -> DataPlane {
         let plane = plane(node)
         try await plane.makeGateway()
-        try await plane.setTunnel(address: Self.address(node))
+        try await plane.setTunnel(address: .v4(Self.address(node)))
         #expect(await plane.replace(networks: [], containers: []) == [])
         return plane
     }
@@ -62,7 +62,7 @@ struct LinkedNodes: Sendable {
     func peers(_ places: KeyValuePairs<String, Int>) throws -> [OverlayID: [OverlayPeer]] {
         let peers = try places.map { address, node in
             let address = try #require(IPv4Address(address))
-            return try #require(OverlayPeer(address: address, node: Self.address(node)))
+            return try #require(OverlayPeer(address: address, node: .v4(Self.address(node))))
         }
         return [network.id: peers]
     }

@@ -83,7 +83,7 @@ struct PublishedPortFaultTests {
                 networks: [spaces.network],
                 containers: [try nodes.container(0)]
             )
-            tables.tunnel = TunnelEnd(address: LinkedNodes.address(0), port: 4789, mtu: 1500)
+            tables.tunnel = TunnelEnd(address: .v4(LinkedNodes.address(0)), port: 4789, mtu: 1500)
             tables.services = [:]
             tables.mesh = try nodes.mesh(0)
             tables.ports = [MeshNodes.ports[0]: [MeshNodes.backend(0)]]

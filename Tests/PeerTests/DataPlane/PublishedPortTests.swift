@@ -116,7 +116,7 @@ struct PublishedPortTests {
 
                 let next = nodes.spaces.plane(0)
                 try await next.makeGateway()
-                try await next.setTunnel(address: LinkedNodes.address(0))
+                try await next.setTunnel(address: .v4(LinkedNodes.address(0)))
                 let all = try #require(CIDR("0.0.0.0/0"))
                 #expect(await next.setMesh(try nodes.mesh(0), publishedAt: [all]) == [])
                 let network = nodes.spaces.network

@@ -22,7 +22,9 @@ struct TunnelTests {
             for node in 0..<3 {
                 let plane = try await spaces.joined(node)
                 // As in a cloud that translates the address.
-                if node == 1 { try await plane.setTunnel(address: IPv4Address(198, 51, 100, 1)) }
+                if node == 1 {
+                    try await plane.setTunnel(address: .v4(IPv4Address(198, 51, 100, 1)))
+                }
                 // Some hear of the others before they have the network, some after.
                 if node > 0 { #expect(await plane.setPeers(peers) == []) }
                 let container = try spaces.container(node, addresses[node])
@@ -127,7 +129,7 @@ struct TunnelTests {
                 scope: OverlayID("\(spaces.nodes[0].name)-b")
             )
             let second = DataPlane(settings)
-            try await second.setTunnel(address: LinkedNodes.address(0))
+            try await second.setTunnel(address: .v4(LinkedNodes.address(0)))
             let other = OverlayNetwork(
                 id: spaces.network.id,
                 gateways: [try #require(InterfaceIP("10.0.0.1/24"))],
@@ -188,7 +190,7 @@ struct TunnelTests {
 
             let next = spaces.plane(0)
             try await next.makeGateway()
-            try await next.setTunnel(address: LinkedNodes.address(0))
+            try await next.setTunnel(address: .v4(LinkedNodes.address(0)))
             let container = try spaces.container(0, "10.0.0.10")
             let kept = await next.replace(networks: [spaces.network], containers: [container])
             #expect(kept == [])

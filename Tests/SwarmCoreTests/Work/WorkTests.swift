@@ -218,6 +218,24 @@ struct WorkTests {
         #expect(world.broken == [])
     }
 
+    @Test(
+        "a task serves for the time of its drain, unless managers end that",
+        arguments: [false, true]
+    )
+    func longDrain(isEnded: Bool) {
+        var world = WorkWorld(seed: 4, faults: .none)
+        let task = SwarmTask.fake(1)
+        world.add(task)
+        world.run(milliseconds: 10_000)
+        world.want(task.id, .shutdown)
+        world.feed(.drains([TaskDrain(task: task.id, milliseconds: 18_000)]))
+        world.run(milliseconds: isEnded ? 5_000 : 17_900)
+        #expect(world.announced.isEmpty && world.containers.values.contains { $0.isRunning })
+        if isEnded { world.feed(.drains([])) }
+        world.run(milliseconds: 600)
+        #expect(!world.containers.values.contains { $0.isRunning } && world.broken == [])
+    }
+
     @Test("a node that leaves its swarm takes no tasks any more")
     func leaving() {
         var world = WorkWorld(seed: 4, faults: .none)
