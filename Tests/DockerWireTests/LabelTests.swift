@@ -36,6 +36,29 @@ struct LabelTests {
     }
 
     @Test(
+        "a constraint with an unknown key gets a warning",
+        arguments: [
+            "node.lables.zone==a": "node.labels.zone?", "node.hostnme != a": "node.hostname?",
+            "zone==a": "node.labels.NAME", "Node.Role==worker": nil, "engine.labels.a==b": nil,
+        ] as [String: String?]
+    )
+    func constraints(text: String, end: String?) throws {
+        var swarm = try testSwarm(nodes: ["a"])
+        let task: JSONValue = [
+            "ContainerSpec": ["Image": "box"], "Placement": ["Constraints": [.string(text)]],
+        ]
+        let reply = try swarm.send(
+            "POST",
+            "/services/create",
+            ["Name": "web", "TaskTemplate": task]
+        )
+        #expect(
+            reply.json?["Warnings"]?.arrayValue?.first?.stringValue?.split(separator: " ").last.map
+            { String($0) } == end
+        )
+    }
+
+    @Test(
         "quotes and spaces around a value do not count",
         arguments: [("\"0 3 * * *\"", "0 3 * * *"), ("'@daily'", "@daily"), ("@daily ", "@daily")]
     )

@@ -110,7 +110,7 @@ extension SpecReview {
         all += directories.map(SocketMounts.warning) + ignoredOptions(in: spec)
         all +=
             unknownLabels(in: spec) + sharedVolumes(in: spec) + zonePorts(in: spec)
-            + aliases(in: spec)
+            + aliases(in: spec) + unknownConstraints(in: spec)
         var seen: Set<String> = []
         return all.isEmpty ? .null : .strings(all.filter { seen.insert($0).inserted }.prefix(20))
     }
