@@ -73,6 +73,11 @@ struct JoinCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
+        if addresses.contains(where: { $0.hasSuffix(":2377") }) {
+            Console.complain(
+                "waggle: join: port 2377 is that of a swarm's manager; did you mean 'docker swarm join'?"
+            )
+        }
         let daemon = socket.daemon(for: "join")
         let body: JSONValue = ["addresses": .strings(addresses)]
         let response = try await daemon.send("POST", ["join"], body: body.bytes)

@@ -64,10 +64,18 @@ package struct Waggle: AsyncParsableCommand {
         exit(withError: ExitCode(status.rawValue))
     }
 
+    private static func parse(withHint arguments: [String]) throws -> any ParsableCommand {
+        do {
+            return try parseAsRoot(arguments)
+        } catch  where exitCode(for: error) != .success {
+            throw CommandHint.failure(for: arguments) ?? error
+        }
+    }
+
     /// Runs one command; prints any error as one line on stderr.
     package static func run(_ arguments: [String]) async -> CommandStatus {
         do {
-            var command = try parseAsRoot(arguments)
+            var command = try parse(withHint: arguments)
             if var asynchronous = command as? any AsyncParsableCommand {
                 try await asynchronous.run()
             } else {
@@ -95,6 +103,8 @@ package struct Waggle: AsyncParsableCommand {
 /// The existing subcommands that a command line names, such as `sandbox add`.
 package struct CommandPath {
     package let words: [String]
+    /// The subcommands that may follow.
+    let next: [String]
 
     package init(_ arguments: [String], root: any ParsableCommand.Type) {
         var words: [String] = []
@@ -106,5 +116,6 @@ package struct CommandPath {
             command = next
         }
         self.words = words
+        next = command.configuration.subcommands.map { $0._commandName }
     }
 }
