@@ -236,6 +236,30 @@ struct WorkTests {
         #expect(!world.containers.values.contains { $0.isRunning } && world.broken == [])
     }
 
+    @Test(
+        "a dnsrr task drains while its successor is created, and returns unless it is stopped",
+        arguments: [false, true]
+    )
+    func earlyDrain(isStopped: Bool) {
+        var world = WorkWorld(seed: 4, faults: .none)
+        var template = SwarmTask.fake(1).template.value
+        template.endpoint.mode = .dnsrr
+        let tasks = [SwarmTask.fake(1), .fake(2, desired: .ready)].map { fake in
+            var task = SwarmTask(id: fake.id, meta: Meta(), template: Shared(template), slot: 1)
+            (task.desired, task.status) = (fake.desired, fake.status)
+            return task
+        }
+        world.add(tasks[0])
+        world.run(milliseconds: 10_000)
+        world.add(tasks[1])
+        world.run(milliseconds: 1_500)
+        #expect(world.announced.isEmpty && world.status(tasks[0]) == "running started")
+        if isStopped { world.want(tasks[0].id, .shutdown) }
+        world.run(milliseconds: isStopped ? 500 : 5_000)
+        #expect(world.containers.values.contains { $0.isRunning } != isStopped)
+        #expect(world.announced == (isStopped ? [] : [tasks[0].id]) && world.broken == [])
+    }
+
     @Test("a node that leaves its swarm takes no tasks any more")
     func leaving() {
         var world = WorkWorld(seed: 4, faults: .none)

@@ -119,6 +119,7 @@ extension TaskRun {
             attempts.notBefore = now.advanced(milliseconds: rules.healthMilliseconds)
             return look
         }
+        if now < process.yieldsUntil { return ties.announced == .no ? nil : .drain }
         if ties.announced != .yes { return .announce }
         enter(.running, "started")
         return nil

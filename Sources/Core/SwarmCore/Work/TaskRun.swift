@@ -47,6 +47,8 @@ struct TaskRun {
         var isReleased = Tie.maybe
         /// The process whose namespace has the interfaces and the resolver.
         var holder: Int32?
+        /// Until then it stays withdrawn for a successor whose container is being created.
+        var yieldsUntil = Moment.zero
         /// Since when it could be stopped, and the time of its `TaskDrain`.
         var drain: (since: Moment?, milliseconds: UInt64) = (nil, 0)
     }
@@ -156,6 +158,16 @@ struct TaskRun {
         else { return false }
         guard let task else { return true }
         return task.desired == .remove || task.serviceSlot == new.task?.serviceSlot
+    }
+
+    /// Whether this task will wait for clients that have resolved it, once another one is ready to replace it.
+    ///
+    /// Ports would close with its names.
+    func yields(to new: SwarmTask) -> Bool {
+        guard let task, status.state == .running, isWanted else { return false }
+        let endpoint = task.template.value.endpoint
+        return task.service == new.service && task.slot == new.slot && endpoint.mode == .dnsrr
+            && endpoint.ports.isEmpty
     }
 
     /// Whether nothing of a deleted task is left.

@@ -411,6 +411,9 @@ package struct Work: ~Copyable, Engine {
             steps.short += 1
         }
         if let pull { pulls[pull] = [] }
+        if step == .create, let task = run.task, task.desired == .ready {
+            drainPredecessor(of: task, at: now)
+        }
         steps.number += 1
         let limit = now.advanced(milliseconds: rules.limitMilliseconds(step))
         runs[id]?.running = TaskRun.Running(
@@ -441,6 +444,17 @@ package struct Work: ~Copyable, Engine {
         for other in pulls.removeValue(forKey: pull) ?? [] {
             runs[other]?.share(running, end, at: now, rules)
             changed.append(other)
+        }
+    }
+
+    /// Lets the wait of a task's drain pass while the container of its successor is created.
+    private mutating func drainPredecessor(of task: SwarmTask, at now: Moment) {
+        guard task.template.value.endpoint.mode == .dnsrr else { return }
+        let end = now.advanced(milliseconds: Rules.yieldMilliseconds)
+        for id in runs.filter({ $0.value.yields(to: task) }).keys.sorted() {
+            runs[id]?.process.yieldsUntil = end
+            timers.insert(Timer(moment: end, task: id))
+            changed.append(id)
         }
     }
 

@@ -14,6 +14,8 @@ extension Work {
         package var retryMillisecondsMax: UInt64 = 30_000
         /// How long a task waits for other nodes to confirm that they avoid it, before it is stopped.
         package static let confirmationMilliseconds: UInt64 = 5_000
+        /// How long a task stays withdrawn for a successor, if no order to stop follows.
+        static let yieldMilliseconds: UInt64 = 5_000
         /// Whether the driver gets these confirmations.
         package var confirmsDrains = false
         /// The wait after them, in which the task accepts the connections that were on their way.
