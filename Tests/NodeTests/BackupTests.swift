@@ -73,6 +73,39 @@ struct BackupTests {
         }
     }
 
+    @Test("a series keeps its newest backups, and deletes no file that it cannot check")
+    func series() async throws {
+        try await LoopbackSwarm.with(2, on: "127.77.91") { swarm in
+            let (node, files) = (swarm.nodes[0], FileManager.default)
+            try await swarm.start(managers: [node])
+            let (folder, key) = (try arguments(node)[0], try arguments(node)[2])
+            try files.createDirectory(atPath: folder, withIntermediateDirectories: false)
+            try await node.require(
+                "backup \(folder) --keep 2 --key-file \(try arguments(node, key: 8)[2])"
+            )
+            let stem = try #require(files.contentsOfDirectory(atPath: folder).first).dropLast(
+                "1.backup".count
+            )
+            try await node.require("backup \(folder)/mine --key-file \(key)")
+            for name in ["a", "b", "c"] {
+                try await swarm.write(name, on: node)
+                let outcome = try await node.waggle(
+                    words("backup \(folder) --keep 2 --key-file \(key)")
+                )
+                #expect(
+                    outcome.status == 0 && outcome.error.contains("has another key"),
+                    "\(outcome)"
+                )
+            }
+            let kept = [1, 3, 4].map { "\(stem)\($0).backup" }
+            #expect(Set(try files.contentsOfDirectory(atPath: folder)) == Set(kept + ["mine"]))
+            try await node.end()
+            try await swarm.nodes[1].up()
+            try await swarm.nodes[1].require("restore \(folder)/\(kept[2]) --key-file \(key)")
+            #expect(try await swarm.configs(on: swarm.nodes[1]).contains("c"))
+        }
+    }
+
     @Test("a backup of the first format is restored")
     func earlier() async throws {
         try await LoopbackSwarm.with(1, on: "127.77.11") { swarm in

@@ -13,6 +13,24 @@ struct BackupKeyOption: ParsableArguments {
         )
     )
     var keyFile: String
+
+    /// Decrypts a backup, and checks all of its records.
+    static func read(_ file: String, key: [UInt8]?) throws -> [UInt8] {
+        let source = try BackupStream.source(
+            file,
+            key: key
+        )
+        var bytes: [UInt8] = []
+        try JournalBackup.read(
+            next: { count in
+                let part = try source.next(count)
+                bytes += part
+                return part
+            },
+            each: { _ in }
+        )
+        return bytes
+    }
 }
 
 struct BackupCommand: AsyncParsableCommand {
@@ -26,20 +44,34 @@ struct BackupCommand: AsyncParsableCommand {
             """
     )
 
-    @Argument(help: "Backup file to create.") var file: String
+    @Argument(help: "Backup file to create; with --keep, a directory.") var file: String
+    @Option(
+        help: ArgumentHelp(
+            "Add a backup to the directory, check it, and keep this many of this node's.",
+            valueName: "count"
+        )
+    )
+    var keep: Int?
     @OptionGroup var key: BackupKeyOption
     @OptionGroup var socket: SocketOption
+
+    func validate() throws {
+        if keep ?? 1 < 1 { throw ValidationError("--keep must be at least 1") }
+    }
 
     func run() async throws {
         let secret = try JournalCopies.run(as: "backup", file, keyFile: key.keyFile) {
             try JournalCopies.key(key.keyFile)
         }
+        let series =
+            keep == nil ? nil : try await BackupSeries(in: file, of: socket.daemon(for: "backup"))
+        let file = series?.next ?? file
         if FileManager.default.fileExists(atPath: file) {
             throw CommandFailure(
                 .failed,
                 what: "backup",
                 why: "\(file) already exists",
-                advice: "choose another name"
+                advice: "choose another name, or name a directory and add --keep"
             )
         }
         let response = try await socket.daemon(for: "backup").withLongTimeout.send(
@@ -58,6 +90,11 @@ struct BackupCommand: AsyncParsableCommand {
             Console.complain("waggle: backup: \(warning)")
         }
         Console.write("\(file): \(bytes.count) bytes, encrypted")
+        guard let series, let keep else { return }
+        try JournalCopies.run(as: "backup", file, keyFile: key.keyFile) {
+            _ = try BackupKeyOption.read(file, key: secret)
+        }
+        try series.prune(keeping: keep) { (try? BackupKeyOption.read($0, key: secret)) != nil }
     }
 }
 
@@ -89,21 +126,8 @@ struct RestoreCommand: AsyncParsableCommand {
 
     func run() async throws {
         let bytes = try JournalCopies.run(as: "restore", file, keyFile: key.keyFile) {
-            let source = try BackupStream.source(
-                file,
-                key: try JournalCopies.key(key.keyFile, isNew: false)
-            )
-            var bytes: [UInt8] = []
             // Checked here, so that an error names the file.
-            try JournalBackup.read(
-                next: { count in
-                    let part = try source.next(count)
-                    bytes += part
-                    return part
-                },
-                each: { _ in }
-            )
-            return bytes
+            try BackupKeyOption.read(file, key: try JournalCopies.key(key.keyFile, isNew: false))
         }
         let query = [
             ("advertise", advertiseAddr), ("listen", listenAddr), ("dataPath", dataPathAddr),
