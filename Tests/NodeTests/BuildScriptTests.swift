@@ -4,6 +4,26 @@ import Testing
 
 @Suite("Build scripts")
 struct BuildScriptTests {
+    @Test("make run shows its five steps on one screen", Requirement.tools("dig"))
+    func demo() async throws {
+        let script = Repository.root.appending(path: "fixtures/demo/run").path
+        let outcome = try await Harness.run(
+            ["env", "--default-signal", script],
+            environment: ["WAGGLE_BIN": Executable.path, "WAGGLE_DEMO_ONCE": "1"],
+            seconds: 120
+        )
+        let lines = outcome.output.split(separator: "\n", omittingEmptySubsequences: false)
+        #expect(
+            outcome.status == 0 && lines.count <= 24 && lines.allSatisfy { $0.count <= 80 },
+            "\(outcome)"
+        )
+        #expect(
+            ["  10.0.1.100", "  10.0.1.13", "  10.0.1.20", "  (no address)"].allSatisfy(
+                lines.contains
+            )
+        )
+    }
+
     @Test("make run uses the release executable only while it is current")
     func choice() async throws {
         let script = Repository.root.appending(path: "Tests/Scripts/executable-choice").path
