@@ -100,6 +100,9 @@ struct SwarmScenarioTests {
     @Test("the nearest task and the own project's names come first")
     func nearest() async throws { try await run("nearest") }
 
+    @Test("the README's first example and its figures are true")
+    func readme() async throws { try await run("readme") }
+
     @Test("a plan says what the deploy then does")
     func plan() async throws { try await run("plan") }
 

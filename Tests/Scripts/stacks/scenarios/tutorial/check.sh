@@ -1,9 +1,10 @@
 # shellcheck shell=bash
 # The commands of docs/tutorial.md work as they are printed and print what it shows; so does remote access by TLS.
-declare root waggle work
+declare root work
 cd "$work" || exit
-mkdir -p bin image/bin
-ln -s "$waggle" bin/waggle
+# shellcheck source=../../transcript.sh
+source "$root/Tests/Scripts/stacks/transcript.sh"
+mkdir -p image/bin
 cp /bin/busybox image/bin/
 for name in $(busybox --list); do [ -e "image/bin/$name" ] || ln -s busybox "image/bin/$name"; done
 for n in 1 2 3; do
@@ -12,18 +13,6 @@ done
 timeout 20m python3 "$root/fixtures/demo/upstream.py" "$work/upstream" 192.0.2.254 53 &
 helpers=($!)
 trap 'kill "${helpers[@]}"; stop_nodes' EXIT
-
-# Runs a command on a node and finds each line of the expected output: shows NODE COMMAND LINE...
-shows() {
-    local text line
-    text=$(at "$1" env "PATH=$work/bin:$PATH" "DOCKER_HOST=unix://$work/$1/waggle.sock" "WAGGLE_SOCKET=$work/$1/waggle.sock" \
-        no_proxy='*' timeout 100 bash -c "${2//SWMTKN-1-…/$(docker swarm join-token -q worker 2> /dev/null)}" 2>&1) || { echo "$text"; return 1; }
-    echo "$text"
-    for line in "${@:3}"; do
-        line=$(sed 's/[][\.*^$]/\\&/g; s/…/.*/g; s/  */ */g' <<< "$line")
-        grep -q "^$line *$" <<< "$text" || return
-    done
-}
 
 over_tls() {
     local name
@@ -52,18 +41,6 @@ step() {
     esac
 }
 
-mapfile -t lines < <(sed -n 's/^    //p' "$root/docs/tutorial.md")
-words=() count=0
-for line in "${lines[@]}" 'node1$ '; do
-    if [[ $line =~ ^node([1-3])\$\ (.*) ]]; then
-        next=("${BASH_REMATCH[@]:1}")
-        [ "${#words[@]}" -eq 0 ] || step "${words[@]}"
-        words=("${next[@]}") count=$((count + 1))
-    elif [[ ${words[1]} == *"<< 'END'"* && ${words[1]} != *$'\nEND' ]]; then
-        words[1]+=$'\n'$line
-    else
-        words+=("$line")
-    fi
-done
+type_page < "$root/docs/tutorial.md"
 check "all commands were found" test "$count" -gt 20
 check "no container is left" test -z "$(on 1 ps -aq)$(on 2 ps -aq)"

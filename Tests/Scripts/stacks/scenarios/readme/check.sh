@@ -1,0 +1,20 @@
+# shellcheck shell=bash
+# The README's first example works as it is printed, and its figures are those of performance.md.
+declare root work
+cd "$work" || exit
+# shellcheck source=../../transcript.sh
+source "$root/Tests/Scripts/stacks/transcript.sh"
+
+# busybox and this machine's dig stand in for both programs.
+for file in /bin/busybox /usr/bin/dig $(ldd /usr/bin/dig | grep -oE '/[^ ]+'); do install -D "$file" "tree$file"; done
+ln -s busybox tree/bin/sleep
+tar -C tree -c . | docker import -c 'CMD ["/bin/busybox", "httpd", "-f", "-h", "/etc"]' - nginx > /dev/null
+docker tag nginx nicolaka/netshoot
+
+step() { check "${2%%$'\n'*}" shows "$@"; }
+type_page < <(sed -n '/^    \$ cat/,/^$/{s/^    \$/    node1$/; p}' "$root/README.md")
+check "the app answers" get 192.0.2.1:8080/hostname
+
+mapfile -t figures < <(sed -n '/^## Figures/,/^$/p' "$root/README.md" | tail -n +4 | grep .)
+check "the README has figures" test "${#figures[@]}" -gt 2
+for row in "${figures[@]}"; do check "$row" grep -F "$row dockerd |" "$root/docs/internals/performance.md"; done
