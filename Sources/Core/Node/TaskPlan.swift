@@ -47,6 +47,13 @@ package struct TaskPlan: Sendable {
         let name = standalone.setup.name
         return NameRule.isName(name) ? name : String(standalone.container.prefix(12))
     }
+    /// Whether `waggle deploy` has created its service.
+    private var isOfProject: Bool {
+        task.template.value.serviceAnnotations.labels.entries.contains {
+            $0.key.hasPrefix(ServiceLabel.projectPrefix)
+        }
+    }
+
     private var sandboxName: String { standalone == nil ? name : "\(name).\(task.id)" }
 
     /// The task's overlay networks in Docker's order: by name, the internal ones last.
@@ -236,6 +243,10 @@ package struct TaskPlan: Sendable {
                 let service = task.template.value.serviceAnnotations.name
                 if task.slot > 0 { aliases.insert("\(service).\(task.slot)", at: 0) }
                 addService(to: &endpoint, on: network.id)
+                // Its hostname is its service's alias, and a proxy would keep this address beyond the task.
+                if isOfProject, endpoint.vip != nil {
+                    aliases.removeAll(where: endpoint.aliases.contains)
+                }
                 if !network.spec.isIngress { endpoint.ports = ports(exposed: exposed) }
             }
             endpoint.taskAliases = Self.valid(aliases, besides: name)

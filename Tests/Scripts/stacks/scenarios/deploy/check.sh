@@ -47,7 +47,8 @@ check "the loopback port answers here" at 1 curl --noproxy '*' -fsS 127.0.0.1:80
 check "not from outside" not get 192.0.2.1:8081/built
 check "nor on the other node" not at 2 curl --noproxy '*' -fsS -m 3 127.0.0.1:8081/built
 check "data and image are Compose's" prints '^abone$' in_db 'echo -n c > /own/f; cat /data/f /kept/f /version'
-check "also on the other node" prints one docker exec shop_far.1 cat /version
+check "its name has only the virtual IP" prints '^1$' docker exec shop_web.1 sh -c 'nslookup -type=a db | busybox grep -c ^Name'
+check "the other node has that image too" prints one docker exec shop_far.1 cat /version
 
 before=$(running)
 check "a service is left over" docker service create -d --no-resolve-image --replicas 0 --name shop_old -l com.docker.stack.namespace=shop box:1
