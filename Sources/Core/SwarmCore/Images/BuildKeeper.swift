@@ -26,6 +26,8 @@ package struct BuildKeeper: Sendable {
     /// The builds that the last survey did not name, and since when.
     private var unused: [String: Moment] = [:]
     private var arriving: [String: Moment] = [:]
+    /// Whether a build is in use or about to be, so that a copy may arrive at any time.
+    package private(set) var expectsCopies = false
 
     /// Begins without a survey, and so keeps all builds.
     package init() {}
@@ -34,6 +36,7 @@ package struct BuildKeeper: Sendable {
     package mutating func hold(_ build: ImageBuild, at now: Moment) {
         arriving[build.digest] = now.advanced(milliseconds: Self.arrivalMilliseconds)
         unused[build.digest] = nil
+        expectsCopies = true
     }
 
     /// Whether a prune has to keep a build that has Waggle's tag.
@@ -47,6 +50,7 @@ package struct BuildKeeper: Sendable {
     ) -> [Held] {
         let used = Set(survey.builds.map(\.digest))
         arriving = arriving.filter { now < $0.value && !used.contains($0.key) }
+        expectsCopies = !used.isEmpty || !arriving.isEmpty
         let spare = held.filter { !used.contains($0.digest) && arriving[$0.digest] == nil }
         unused = Dictionary(spare.map { ($0.digest, unused[$0.digest] ?? now) }) { $1 }
         let removable = spare.filter {

@@ -7,7 +7,7 @@ import SwarmCore
 import Transfers
 
 extension NodeRuntime {
-    /// Answers `docker image prune --all` if the engine has a build to keep; nil if it has none.
+    /// Answers `docker image prune --all` if the engine has or may get a build to keep; else nil.
     ///
     /// The engine's filters know no tags, so the other images are removed one by one.
     func pruneImages(_ request: ClientRequest, _ proxy: EngineProxy) async throws -> DockerReply? {
@@ -19,7 +19,7 @@ extension NodeRuntime {
         let listed = await proxy.call("GET", ["images", "json"], [.init("shared-size", "1")])
         guard let images = listed.json?.arrayValue else { return listed }
         let others = images.filter { !$0["RepoTags"].texts.contains(where: store.spares) }
-        if others.count == images.count { return nil }
+        if others.count == images.count, !store.expectsCopies { return nil }
         let containers = await proxy.call("GET", ["containers", "json"], [.init("all", "1")])
         guard let used = containers.json?.arrayValue?.map({ $0["ImageID"] }) else {
             return containers

@@ -74,6 +74,9 @@ package final class ImageStore: Sendable {
         Self.digest(inTag: tag).map { digest in keeper.withLock { $0.spares(digest) } } ?? false
     }
 
+    /// Whether the engine's own prune could hit a build that is arriving.
+    package var expectsCopies: Bool { keeper.withLock { $0.expectsCopies } }
+
     // MARK: Finding builds
 
     /// The name by which a task's container gets its build.
