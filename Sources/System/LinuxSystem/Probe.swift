@@ -4,7 +4,7 @@ import Glibc
 /// A test of the way to another machine, which its kernel or one of its programs answers.
 package enum Probe: Hashable, Sendable {
     case connect(SocketEndpoint)
-    /// A ping in a packet of so many bytes; those of one run have one family.
+    /// A ping with the size of its packet. Pings that are sent together are all IPv4 or all IPv6.
     case echo(IPAddress, bytes: Int)
     case datagram(SocketEndpoint, [UInt8])
 

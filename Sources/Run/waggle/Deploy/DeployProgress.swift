@@ -53,6 +53,7 @@ struct DeployProgress {
                 )
             }
             if !all.contains(where: { $0.1.phase == "waiting" }) { return all.map(\.1) }
+            // It polls, since the API has no events for tasks.
             try await Task.sleep(for: .milliseconds(250))
         }
     }
@@ -86,6 +87,7 @@ struct DeployProgress {
         let end = ContinuousClock.now + Self.silenceMax
         while ContinuousClock.now < end {
             if let all = try? await daemon.rollouts(ofStack: project.name) { return all }
+            // A restart of the daemon or an election is no failure of the deploy.
             try await Task.sleep(for: .seconds(1))
         }
         throw CommandFailure(
