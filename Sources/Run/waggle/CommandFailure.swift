@@ -123,3 +123,10 @@ package struct CommandFailure: Error, Hashable, Sendable {
         return words
     }
 }
+
+extension CommandFailure {
+    /// The running daemon lacks a route that the command needs.
+    static func oldDaemon(in command: String) -> Self {
+        Self(.failed, what: command, why: "the daemon is too old", advice: "upgrade and restart it")
+    }
+}

@@ -110,14 +110,7 @@ extension LocalAPI {
                 query: [parameter]
             )
         )
-        if response.status == 404 {
-            throw CommandFailure(
-                .failed,
-                what: "",
-                why: "the daemon is too old",
-                advice: "upgrade and restart it"
-            )
-        }
+        if response.status == 404 { throw CommandFailure.oldDaemon(in: "") }
         return try response.document(in: words)
     }
 }

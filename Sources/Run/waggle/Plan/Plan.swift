@@ -26,14 +26,7 @@ struct Plan {
         let begun = try await daemon.client.send(
             APIRequest(method: "POST", path: WaggleRoute.prefix + ["swarm", "plans"])
         )
-        if begun.status == 404 {
-            throw CommandFailure(
-                .failed,
-                what: "plan",
-                why: "the daemon is too old",
-                advice: "upgrade and restart it"
-            )
-        }
+        if begun.status == 404 { throw CommandFailure.oldDaemon(in: "plan") }
         if let failure = CommandFailure(begun, in: ["plan"]) { throw failure }
         let path = [
             "swarm", "plans", (try JSONValue(parsing: begun.body))["id"]?.stringValue ?? "",
