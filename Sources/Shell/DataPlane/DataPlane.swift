@@ -338,6 +338,9 @@ package final class DataPlane: Sendable {
     /// The tables as they should be in the kernel.
     package var tables: OverlayTables { state.withLock { $0.tables } }
 
+    /// Whether the mesh of `tables` is still being set up.
+    package var isPreparingMesh: Bool { state.withLock { $0.tables.mesh != $0.built.tables.mesh } }
+
     // MARK: The threads
 
     /// Changes the tables and waits until the kernel has the change.

@@ -120,8 +120,9 @@ struct NodeExaminer: Sendable {
 
     /// Begins to listen for the probes of others.
     func begin() -> Session {
-        let (paths, port, wasReady) = (swarm.paths, swarm.manager?.port, readyMember)
-        let probes = PeerProbes(paths)
+        let (paths, port) = (swarm.paths, swarm.manager?.port)
+        // In this order, so that a ready node has all that the probes expect.
+        let (probes, wasReady) = (PeerProbes(paths), readyMember)
         let taken = paths?.plane.takenPorts.map(\.subject) ?? []
         let open = swarm.member?.host.map { probes.tables.openPorts(at: $0) } ?? []
         let ready = Ready(
@@ -153,7 +154,8 @@ struct NodeExaminer: Sendable {
 
     /// Nil while the node's networks are being prepared.
     private var readyMember: Member? {
-        swarm.machine.hasNetworks || swarm.parts?.agent == nil ? swarm.member : nil
+        if swarm.paths?.plane.isPreparingMesh == true { return nil }
+        return swarm.machine.hasNetworks || swarm.parts?.agent == nil ? swarm.member : nil
     }
 
     private func obstacle(at place: ExaminedPeer?, _ member: Member?) async -> String? {
