@@ -129,9 +129,9 @@ struct AgentTests {
             #expect(!managers.calls(task.id).contains("announce"))
             engine.with { $0.setHealth("web.1.task1", "healthy") }
             try await managers.wait(task.id, .running)
-            engine.with { $0.setHealth("web.1.task1", "unhealthy") }
+            engine.with { $0.setHealth("web.1.task1", "unhealthy", output: "try\r\nno\u{1b}db\n") }
             try await managers.wait(task.id, .failed)
-            #expect(managers.status(task.id)?.error == "unhealthy container")
+            #expect(managers.status(task.id)?.error == "unhealthy container: no db")
             #expect(engine.with { $0.find("web.1.task1")?.isRunning } == false)
         }
     }

@@ -1,3 +1,4 @@
+import Base
 import HTTPClient
 package import JSONWire
 import SwarmCore
@@ -23,7 +24,7 @@ extension EngineClient {
         case "running", "paused", "restarting", "stopping":
             let pid = state["Pid"]?.intValue.flatMap { Int32(exactly: $0) } ?? 0
             exposedPorts.note(container, id: id)
-            let shown = Self.health(state["Health"]?["Status"]?.stringValue)
+            let shown = Self.health(state["Health"])
             let health = starts.health(of: container, shown: shown)
             return ContainerSight(id: id, state: .running(pid: pid, health))
         default:
@@ -40,11 +41,19 @@ extension EngineClient {
         }
     }
 
-    static func health(_ status: String?) -> ContainerSight.Health {
-        switch status {
+    /// The last line, without the characters that would control a terminal.
+    private static func lastOutput(of health: JSONValue?) -> String {
+        let output = health?["Log"]?.arrayValue?.last?["Output"]?.stringValue ?? ""
+        let line = output.split(whereSeparator: \.isNewline).last ?? ""
+        let words = line.unicodeScalars.split { $0.properties.generalCategory == .control }
+        return words.map { String($0) }.joined(separator: " ").clipped(to: 200)
+    }
+
+    static func health(_ shown: JSONValue?) -> ContainerSight.Health {
+        switch shown?["Status"]?.stringValue {
         case "starting": .starting
         case "healthy": .healthy
-        case "unhealthy": .unhealthy
+        case "unhealthy": .unhealthy(output: lastOutput(of: shown))
         default: .unchecked
         }
     }

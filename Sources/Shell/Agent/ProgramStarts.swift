@@ -26,7 +26,7 @@ final class ProgramStarts: Sendable {
 
     /// The health of an inspected container by the checks since its program's start.
     func health(of container: JSONValue, shown: ContainerSight.Health) -> ContainerSight.Health {
-        guard shown == .healthy || shown == .unhealthy, let id = container["Id"]?.stringValue,
+        guard shown != .unchecked, shown != .starting, let id = container["Id"]?.stringValue,
             let start = times.withLock({ $0[id] })
         else { return shown }
         let checks = (container["State"]?["Health"]?["Log"]?.arrayValue ?? []).filter { check in

@@ -191,11 +191,13 @@ package struct EngineState {
     package mutating func setHealth(
         _ name: String,
         _ health: String,
-        time: String = "2200-01-01T00:00:00Z"
+        time: String = "2200-01-01T00:00:00Z",
+        output: String = ""
     ) {
         guard let container = find(name) else { return }
         containers[container.id]?.checks.append([
             "Start": .string(time), "ExitCode": health == "healthy" ? 0 : 1,
+            "Output": .string(output),
         ])
         containers[container.id]?.health = health
         tell(container, "health_status: \(health)")

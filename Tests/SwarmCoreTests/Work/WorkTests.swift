@@ -79,7 +79,7 @@ struct WorkTests {
         world.faults.lostEvents = 100
         switch cause {
         case "exit": world.exit(task.id, code: 137)
-        case "health": world.setHealth(task.id, .unhealthy)
+        case "health": world.setHealth(task.id, .unhealthy(output: ""))
         default: world.destroy(task.displayName)
         }
         world.run(milliseconds: 30_000)
@@ -321,7 +321,7 @@ struct WorkTests {
 
     @Test(
         "health checks that ran at the gate count for nothing",
-        arguments: [ContainerSight.Health.healthy, .unhealthy]
+        arguments: [ContainerSight.Health.healthy, .unhealthy(output: "")]
     )
     func earlyHealth(early: ContainerSight.Health) throws {
         var work = Work()

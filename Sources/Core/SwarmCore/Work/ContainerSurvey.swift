@@ -15,7 +15,8 @@ package struct ContainerSurvey: Hashable, Sendable {
         package init(_ state: ContainerSight.State) {
             switch state {
             case .created, .exited: self = .stopped
-            case .running(_, let health): self = health == .unhealthy ? .unhealthy : .running
+            case .running(_, .unhealthy): self = .unhealthy
+            case .running: self = .running
             }
         }
     }

@@ -62,8 +62,9 @@ extension TaskRun {
                 fail("task: non-zero exit (\(code))" + suffix, hasRun: true)
             case .running(let pid, _) where ![nil, 0, pid].contains(status.container?.pid):
                 fail("the container was restarted", hasRun: true)
-            case .running(_, .unhealthy) where process.isReleased == .yes:
-                fail("unhealthy container", hasRun: true)
+            case .running(_, .unhealthy(let output)) where process.isReleased == .yes:
+                let suffix = output.isEmpty ? "" : ": \(output)"
+                fail("unhealthy container" + suffix, hasRun: true)
             case .running, .created: break
             }
         case .none where status.state >= .starting: fail("No such container: \(name ?? "")")

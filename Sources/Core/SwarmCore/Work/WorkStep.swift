@@ -107,7 +107,8 @@ package struct ContainerSight: Hashable, Sendable {
         case unchecked
         case starting
         case healthy
-        case unhealthy
+        /// With the last line that the check has printed.
+        case unhealthy(output: String)
         /// The engine's result comes from checks that ran before the container's program.
         case outdated
     }
