@@ -41,6 +41,7 @@ struct TopViewTests {
                 NAME  QUESTIONS  SHARE
                 web   150        75%
                 db    50         25%
+                (estimated from one query in 16)
 
                 SANDBOX  QUESTIONS  LOCAL  CACHED  FORWARDED  NXDOMAIN  SERVFAIL  REFUSED
                 box      200        0      0       0          0         0         0

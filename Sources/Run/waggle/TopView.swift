@@ -28,7 +28,7 @@ extension Views {
                 Table.cell(row.item["name"]), look.text(row.amount), "\(Int(share.rounded()))%",
             ])
         }
-        return table.text
+        return table.text + (sample > 1 ? "\n(estimated from one query in \(sample))" : "")
     }
 
     private static func sandboxes(_ look: Look) -> String {
