@@ -66,7 +66,7 @@ struct WorkTests {
         "a task whose end has no event is reported within 30 seconds",
         arguments: [
             ("exit", "failed started: task: non-zero exit (137)"),
-            ("health", "failed started: unhealthy container"),
+            ("health", "failed started: unhealthy container: no db"),
             ("removal", "failed started: No such container: web.1.t1001"),
         ]
     )
@@ -79,13 +79,20 @@ struct WorkTests {
         world.faults.lostEvents = 100
         switch cause {
         case "exit": world.exit(task.id, code: 137)
-        case "health": world.setHealth(task.id, .unhealthy(output: ""))
+        case "health": world.setHealth(task.id, .unhealthy(output: "no db"))
         default: world.destroy(task.displayName)
         }
         world.run(milliseconds: 30_000)
         #expect(world.status(task) == status)
         #expect(world.status(other) == "running started")
         #expect(world.announced == [other.id] && world.broken == [])
+    }
+
+    @Test("the page and the log do not show what a health check has printed")
+    func checkOutput() {
+        var task = SwarmTask.fake(1)
+        task.status.error = "unhealthy container: wrong password abc"
+        #expect(task.problem == "unhealthy container")
     }
 
     @Test("a running task outlasts failures to connect it again, and shows their cause")

@@ -64,7 +64,7 @@ extension TaskRun {
                 fail("the container was restarted", hasRun: true)
             case .running(_, .unhealthy(let output)) where process.isReleased == .yes:
                 let suffix = output.isEmpty ? "" : ": \(output)"
-                fail("unhealthy container" + suffix, hasRun: true)
+                fail(SwarmTask.unhealthy + suffix, hasRun: true)
             case .running, .created: break
             }
         case .none where status.state >= .starting: fail("No such container: \(name ?? "")")

@@ -55,9 +55,13 @@ package struct VariableMask {
 }
 
 extension SwarmTask {
-    /// An error of the task without the values of its variables.
+    /// The start of the error after failed health checks.
+    static let unhealthy = "unhealthy container"
+
+    /// An error of the task without the values of its variables, or what its health check has printed.
     func masked(_ error: String) -> String {
         if error == "" { return error }
+        if error.hasPrefix(Self.unhealthy) { return Self.unhealthy }
         return VariableMask(environment: template.value.spec.container?.environment ?? [])
             .apply(toError: error)
     }
