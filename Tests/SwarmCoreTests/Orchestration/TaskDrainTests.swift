@@ -6,7 +6,7 @@ struct TaskDrainTests {
     @Test(
         "it depends on the labels, on its mounts, and on another healthy task",
         arguments: [
-            "": 0, "traefik.enable=true": 18_000, "Traefik.http.routers.a.rule=x": 18_000,
+            "": 0, "traefik.enable=true": 20_000, "Traefik.http.routers.a.rule=x": 20_000,
             "traefik.enable=false": 0,
             "traefik.enable=true traefik.swarm.lbswarm=true": 0,
             "traefik.enable=true waggle.drain=0s": 0,

@@ -1,7 +1,7 @@
 /// How long a task goes on serving after it has left the API's list, for proxies that read that list.
 package struct TaskDrain: Hashable, Sendable {
-    /// Traefik reads the tasks every 15 s, and may apply them 2 s later.
-    private static let traefikMilliseconds: UInt64 = 18_000
+    /// Traefik reads the tasks every 15 s, and may apply them 2 s later; a busy engine delays its read.
+    private static let traefikMilliseconds: UInt64 = 20_000
     private static let millisecondsMax = 3_600_000.0
 
     package var task: TaskID

@@ -25,7 +25,7 @@ echo "figure: with waggle.balance=local, $left of 200 connections left the node 
 # Updates the service of a port while a client asks it.
 update() {
     local round orders=(stop-first start-first)
-    curl --noproxy '*' -s -m 3 --rate 20/s -o /dev/null -w '%{stderr}%{http_code}\n' "$manager:$1/hostname?[1-20000]" 2> "$work/codes$1" &
+    curl --noproxy '*' -s -m 3 --rate 20/s -o /dev/null -w '%{stderr}%{http_code} %{time_total} %header{date}\n' "$manager:$1/hostname?[1-20000]" 2> "$work/codes$1" &
     trap 'kill $!' EXIT
     for round in $(seq "${UPDATES:-2}"); do
         check "${services[$1]}: update $round" docker service update -q --force --no-resolve-image --update-monitor 1s \
@@ -39,6 +39,7 @@ for port in "${!services[@]}"; do
 done
 for pid in "${updates[@]}"; do wait "$pid"; done
 for port in "${!services[@]}"; do
-    echo "figure: IPv${FAMILY:-4}, ${services[port]}: $(grep -vc 200 "$work/codes$port") of $(wc -l < "$work/codes$port") requests lost in ${UPDATES:-2} updates (goal: 0)"
+    echo "figure: IPv${FAMILY:-4}, ${services[port]}: $(grep -vc ^200 "$work/codes$port") of $(wc -l < "$work/codes$port") requests lost in ${UPDATES:-2} updates (goal: 0)"
 done
-check "none was lost, and none left" test "$left $(sort -u "$work"/codes*)" = "0 200"
+check "none was lost" not grep -v -C 1 ^200 "$work"/codes*
+check "none has left" test "$left" = 0
