@@ -24,15 +24,11 @@ struct BuildTests {
     @Test(
         "seeds find a planted mistake",
         arguments: [
-            (SwarmDefect.unheldBuild, "no machine has"), (.editAsDeploy, "by accident"),
-            (.unrecordedOrigin, "failed question"),
+            (SwarmDefect.unheldBuild, "no machine has", 1), (.editAsDeploy, "by accident", 1),
+            (.unrecordedOrigin, "failed question", 2),
         ]
     )
-    func planted(defect: SwarmDefect, text: String) {
-        let found = (1...30).lazy.map { world($0, defect: defect) }.contains { world in
-            world.run()
-            return world.violation?.contains(text) == true
-        }
-        #expect(found)
+    func planted(defect: SwarmDefect, text: String, seed: Int) {
+        #expect(SwarmWorld.finds(text, first: seed) { world($0, defect: defect).afterRun() })
     }
 }

@@ -28,16 +28,12 @@ struct CallAndProblemTests {
     @Test(
         "seeds find a planted mistake",
         arguments: [
-            (SwarmDefect.droppedEarlyCall, "fails without a fault"),
-            (.endlessProblem, "outlasts its cause"),
-            (.problemsOnlyInHello, "is unknown to a manager"),
+            (SwarmDefect.droppedEarlyCall, "fails without a fault", 1),
+            (.endlessProblem, "outlasts its cause", 1),
+            (.problemsOnlyInHello, "is unknown to a manager", 1),
         ]
     )
-    func planted(defect: SwarmDefect, text: String) {
-        let found = (1...30).lazy.map { world($0, defect: defect) }.contains { world in
-            world.run()
-            return world.violation?.contains(text) == true
-        }
-        #expect(found)
+    func planted(defect: SwarmDefect, text: String, seed: Int) {
+        #expect(SwarmWorld.finds(text, first: seed) { world($0, defect: defect).afterRun() })
     }
 }

@@ -28,14 +28,11 @@ struct ClockTests {
     @Test(
         "seeds find the mistakes of earlier builds",
         arguments: [
-            (SwarmDefect.jumpingTime, "has passed faster"), (.noNegativeAge, "is not ready"),
+            (SwarmDefect.jumpingTime, "has passed faster", 1), (.noNegativeAge, "is not ready", 1),
         ]
     )
-    func defects(_ defect: SwarmDefect, _ text: String) {
-        #expect(
-            (1...12).contains { run($0, defect: defect).violation?.contains(text) == true },
-            "\(defect)"
-        )
+    func defects(_ defect: SwarmDefect, _ text: String, seed: Int) {
+        #expect(SwarmWorld.finds(text, first: seed) { run($0, defect: defect) })
     }
 
     @Test(

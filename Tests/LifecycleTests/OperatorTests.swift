@@ -37,17 +37,12 @@ struct OperatorTests {
     @Test(
         "seeds find the mistakes of earlier builds",
         arguments: [
-            (SwarmDefect.staleIdentity, "has another state"),
-            (SwarmDefect.joinAfterLeave, "is a member all the same"),
+            (SwarmDefect.staleIdentity, "has another state", 2),
+            (SwarmDefect.joinAfterLeave, "is a member all the same", 1),
         ]
     )
-    func defects(_ defect: SwarmDefect, _ text: String) {
-        let seed = (1...24).first { seed in
-            let world = world(UInt64(seed), defect: defect)
-            world.run()
-            return world.violation?.contains(text) == true
-        }
-        #expect(seed != nil)
+    func defects(_ defect: SwarmDefect, _ text: String, seed: Int) {
+        #expect(SwarmWorld.finds(text, first: seed) { world($0, defect: defect).afterRun() })
     }
 
     @Test("the same seed gives the same run")

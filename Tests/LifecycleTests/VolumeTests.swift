@@ -56,14 +56,12 @@ struct VolumeTests {
 
     @Test(
         "seeds find a planted mistake",
-        arguments: [SwarmDefect.uncheckedStart, .uncheckedCopy, .unconfirmedSource]
+        arguments: [(SwarmDefect.uncheckedStart, 7), (.uncheckedCopy, 4), (.unconfirmedSource, 2)]
     )
-    func planted(defect: SwarmDefect) {
-        let found = (1...60).lazy.map { world($0, defect: defect) }.contains { world in
-            world.run()
-            return world.violation?.contains("without rows") == true
-        }
-        #expect(found)
+    func planted(defect: SwarmDefect, seed: Int) {
+        #expect(
+            SwarmWorld.finds("without rows", first: seed) { world($0, defect: defect).afterRun() }
+        )
     }
 
     @Test("after a restore, the marks lead the database to the copy that a later move has made")

@@ -88,7 +88,9 @@ final class SwarmDaemon {
         var isDone = true
     }
 
-    var engine: NodeLifecycle
+    var engine: NodeLifecycle { didSet { due = nil } }
+    /// When the engine has work; nil after a change.
+    var due: Moment?
     /// The commands without a reply.
     var commands: [NodeLifecycle.CommandID: NodeCommand] = [:]
     /// Nil while no node runs.

@@ -225,10 +225,9 @@ final class SwarmWorld {
             next = min(next, manager.member?.raft.nextWake?.moment ?? .distantFuture)
         }
         for case let daemon? in machines.lazy.map(\.daemon) {
-            next = min(
-                next,
-                daemon.hasNews ? .zero : daemon.engine.nextWake?.moment ?? .distantFuture
-            )
+            let due = daemon.due ?? daemon.engine.nextWake?.moment ?? .distantFuture
+            daemon.due = due
+            next = min(next, daemon.hasNews ? .zero : due)
         }
         return next
     }

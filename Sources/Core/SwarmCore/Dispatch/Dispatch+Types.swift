@@ -134,8 +134,11 @@ extension Dispatch {
         var due = Moment.zero
 
         var isEmpty: Bool {
-            changedNodes.isEmpty && changedServices.isEmpty && renamedServices.isEmpty
-                && drainedServices.isEmpty && !hasPeers
+            // Not with `&&`, for which an unoptimised build copies the whole state.
+            guard changedNodes.isEmpty, changedServices.isEmpty, renamedServices.isEmpty,
+                drainedServices.isEmpty
+            else { return false }
+            return !hasPeers
         }
     }
 
