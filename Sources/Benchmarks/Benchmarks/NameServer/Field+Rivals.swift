@@ -20,7 +20,7 @@ extension Field {
             ("knotd", startKnot), ("nsd", startNSD), ("dnsmasq", { try self.startDnsmasq($0) }),
             ("unbound", { try self.startUnbound($0) }),
             ("coredns", { try self.startCoreDNS($0) }),
-        ])
+        ]) + startEarlier()
     }
 
     /// Starts those that can forward, with their default of a random port for each query.
@@ -36,7 +36,14 @@ extension Field {
             ("dnsmasq", { try self.startDnsmasq($0, ["--server=127.0.0.1#\(upstream)"]) }),
             ("unbound", { try self.startUnbound($0, zone) }),
             ("coredns", { try self.startCoreDNS($0, "forward . 127.0.0.1:\(upstream)") }),
-        ])
+        ]) + startEarlier(upstream: upstream)
+    }
+
+    /// The build of Waggle that `WAGGLE_EARLIER` names.
+    private func startEarlier(upstream: UInt16? = nil) throws -> [Peer] {
+        guard let program = ProcessInfo.processInfo.environment["WAGGLE_EARLIER"] else { return [] }
+        return try startWaggle("earlier", Wishes(program: program, upstream: upstream)).map { [$0] }
+            ?? []
     }
 
     private func start(_ rivals: [(String, (String) throws -> Peer?)]) throws -> [Peer] {

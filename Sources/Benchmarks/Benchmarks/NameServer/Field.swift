@@ -38,6 +38,7 @@ final class Field {
 
     /// Settings of Waggle beyond the names that all servers have.
     struct Wishes {
+        var program = NameServerBenchmarks.waggle
         /// The loopback port of the upstream for names that are not local.
         var upstream: UInt16?
         /// The fallback if the first upstream refuses.
@@ -92,7 +93,7 @@ final class Field {
              "endpoints":[\(endpoints.joined(separator: ","))]}
             """
         )
-        let command = [NameServerBenchmarks.waggle, "daemon", "--config", configuration]
+        let command = [wishes.program, "daemon", "--config", configuration]
         return try start(name, command, place)
     }
 

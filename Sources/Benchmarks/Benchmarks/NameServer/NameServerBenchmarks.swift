@@ -3,7 +3,7 @@ import Foundation
 /// Usage: Benchmarks NameServer [ROUNDS [MILLISECONDS [NAMES [PART...]]]].
 ///
 /// It needs `waggle` and the programs of Sources/Benchmarks in its own folder; `WAGGLE_BIN` names
-/// another `waggle`.
+/// another `waggle`, and `WAGGLE_EARLIER` one to compare it with.
 ///
 /// Prints one table, then the result of each goal. Exits with 1 if a figure is above its ceiling.
 struct NameServerBenchmarks {

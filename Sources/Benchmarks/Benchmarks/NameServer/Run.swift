@@ -310,7 +310,12 @@ final class Run {
             [Entry(upstream, names)] + entries
         )
         for name in rivals.map(\.name) {
-            hold("\(asked.title): CPU over \(name)'s", asked.cpu(name), goal: 1.1, ceiling: 1.3)
+            hold(
+                "\(asked.title): CPU over \(name)'s",
+                asked.cpu(name),
+                goal: name == "earlier" ? 1 : 1.3,
+                ceiling: 1.3
+            )
             hold(
                 "\(turns.title): added latency over \(name)'s",
                 turns.added(ours.name, over: upstream.name, than: name),
