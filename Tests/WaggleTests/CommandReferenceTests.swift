@@ -7,31 +7,26 @@ import waggle
 struct CommandReferenceTests {
     private static let introduction = """
         # Commands
-        This is the output of `--help`.
+        `waggle COMMAND --help` and `man waggle` explain each command and its options.
 
         A command exits with 0 on success, 1 if it fails, 2 for wrong usage or configuration, 3 if the daemon cannot be
         reached, and 4 if there is no such object. `waggle plan` exits with 5 if it finds changes.
 
         """
 
-    private func sections(of command: any ParsableCommand.Type, _ path: String) -> [String] {
-        let lines = Waggle.helpMessage(for: command, columns: 116).components(separatedBy: "\n")
-            .filter { !$0.hasPrefix("  --version") && !$0.hasPrefix("  -h, --help") }
-        let help = lines.joined(separator: "\n").replacing("OPTIONS:\n\n", with: "")
-            .trimmingCharacters(in: .whitespacesAndNewlines).replacing(/\s*OPTIONS:$/, with: "")
-        return ["## \(path)\n```\n\(help)\n```\n"]
-            + command.configuration.subcommands.flatMap {
-                sections(of: $0, "\(path) \($0._commandName)")
-            }
+    private func usages(of command: any ParsableCommand.Type) -> [String] {
+        let subcommands = command.configuration.subcommands
+        return subcommands.isEmpty
+            ? [Waggle.usageString(for: command)] : subcommands.flatMap(usages)
     }
 
-    @Test("it has the help of every command")
+    @Test("it has the usage of every command")
     func page() throws {
         let file = URL(filePath: #filePath).deletingLastPathComponent()
             .appending(path: "../../docs/reference/commands.md").standardized
-        let text = ([Self.introduction] + sections(of: Waggle.self, "waggle")).joined(
-            separator: "\n"
-        )
+        let help = Waggle.helpMessage(columns: 116).trimmingCharacters(in: .newlines)
+        let all = usages(of: Waggle.self).joined(separator: "\n")
+        let text = "\(Self.introduction)\n```\n\(help)\n```\n\n## Usage\n```\n\(all)\n```\n"
         if ProcessInfo.processInfo.environment["WAGGLE_WRITE_FIXTURES"] != nil {
             try text.write(to: file, atomically: true, encoding: .utf8)
         }
