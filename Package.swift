@@ -59,11 +59,17 @@ let unsimulated: Set = [
     "ComposeWire", "DNSWire", "DockerWire", "JSONWire", "Names", "Overlay", "SwarmKitWire",
 ]
 
+/// The page beside a module's code, which is no resource.
+func readme(of name: String) -> [String] {
+    ["JournalWire", "Raft"].contains(name) ? ["README.md"] : []
+}
+
 func core(_ name: String, _ uses: [Target.Dependency] = []) -> Target {
     .target(
         name: name,
         dependencies: uses,
         path: "Sources/Core/\(name)",
+        exclude: readme(of: name),
         swiftSettings: house + (unsimulated.contains(name) ? [] : computing),
         // Without optimisation, rounding calls the C library, also in a program that imports none.
         linkerSettings: [.linkedLibrary("m")]
@@ -75,6 +81,7 @@ func wire(_ name: String, _ uses: [Target.Dependency]) -> Target {
         name: name,
         dependencies: uses,
         path: "Sources/Wire/\(name)",
+        exclude: readme(of: name),
         swiftSettings: views + (unsimulated.contains(name) ? [] : computing)
     )
 }
@@ -319,6 +326,7 @@ let package = Package(
                 "LinuxSystem", "Raft", "RaftNode", "SwarmCore", containers, deque,
             ],
             path: "Sources/Run/Simulation",
+            exclude: ["README.md"],
             swiftSettings: house + computing
         ),
 

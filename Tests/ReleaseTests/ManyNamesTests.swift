@@ -29,7 +29,7 @@ struct ManyNamesTests {
             }
             let records = 2 * Self.networks * Self.perNetwork
             let each = (try Self.anonymousBytes(try node.pid) - before) / records
-            // docs/internals/performance.md has 200. Here it is 470 or more, because of request buffers and
+            // Sources/Benchmarks/README.md has 200. Here it is 470 or more, because of request buffers and
             // spare capacity.
             #expect(each < 700, "bytes for each record: \(each)")
             try await node.restart(SIGKILL)

@@ -2,7 +2,7 @@ import Gossip
 import Simulation
 import Testing
 
-/// Small clusters with tables; docs/internals/performance.md has figures of larger ones.
+/// Small clusters with tables; Sources/Benchmarks/README.md has figures of larger ones.
 @Suite("Simulation: tables")
 struct TableTests {
     private func report(

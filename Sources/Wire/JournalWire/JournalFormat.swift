@@ -1,4 +1,4 @@
-/// Sizes and constants of a journal's files; docs/internals/journal.md shows their layout.
+/// Sizes and constants of a journal's files; README.md shows their layout.
 package enum JournalFormat {
     /// The only version that this program reads and writes.
     package static let version: UInt16 = 1
