@@ -31,6 +31,7 @@ def everything(lab: Lab, user: User) -> None:
         reach = node.get("ManagerStatus", {}).get("Reachability")
         is_well = node["Status"]["State"] == "ready" and (reach == "reachable") == (node["Spec"]["Role"] == "manager")
         require(is_well, f"node {node['Description']['Hostname']} is {node['Status']['State']} and {reach}")
+    user.project.check()
     services = {item["ID"]: item for item in manager.get("/services") if "ReplicatedJob" not in item["Spec"]["Mode"]}
     tasks = [task for task in manager.get("/tasks") if task["DesiredState"] in ("ready", "running")]
     jobs = {task["ID"] for task in manager.get("/tasks") if "JobIteration" in task}

@@ -7,6 +7,7 @@ In each round 5 to 7 faults begin within 35 s. A fault that lasts has to be on i
 after the last one, everything in checks.py has to hold. At the end all machines leave, and nothing may be left.
 Long TCP connections on 80 networks and UDP senders go on all the time, and a pinned volume is written and moved.
 Local builds are deployed and pruned, a job runs each minute, and the managers serve a zone.
+A Compose project is changed by `waggle deploy`.
 Meanwhile the doctor runs again and again, and may name no cause that was not planted. After the last round it
 has to name services that were broken on purpose, until they are repaired.
 The seed chooses the faults and the commands, and an odd one IPv6 between the nodes; the timing is the machine's.

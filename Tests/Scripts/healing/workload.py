@@ -7,6 +7,7 @@ from typing import Any
 
 from ledger import Ledger
 from machines import SERVER, Failure, Lab, Machine
+from project import Project
 from releases import Releases
 from traffic import Talker, create_teller
 
@@ -58,6 +59,7 @@ class User:
         self.managers, self.extra = lab.machines[:-1], lab.machines[-1]
         self.count = 0
         self.releases = Releases(self.managers[0])
+        self.project = Project(self.managers[0])
         self.ledger = Ledger(self.managers[0])
         self.acknowledged: set[str] = set()
         self.removed: set[str] = set()
@@ -92,7 +94,7 @@ class User:
         def docker(*words: object, on: Machine = manager, given: str = "") -> bool:
             return bool(on.docker(*words, check=False, timeout=15, given=given).returncode == 0)
 
-        match dice.randrange(18):
+        match dice.randrange(20):
             case 0 | 1 | 2:
                 self.deploy(manager, name)
             case 3:
@@ -119,6 +121,8 @@ class User:
                 self.ledger.move(manager, dice)
             case 15 | 16:
                 self.releases.deploy(manager)
+            case 17 | 18:
+                self.project.deploy()
             case _:
                 self.leave_or_join(manager)
         self.ledger.write(manager, f"row-{self.count}")

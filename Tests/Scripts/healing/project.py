@@ -1,0 +1,34 @@
+"""A Compose project that `waggle deploy` changes again and again."""
+
+import json
+
+from machines import ROOT, SERVER, Failure, Machine, run
+
+
+class Project:
+    """Each deploy has its number in a variable of the service `site`, which starts after `cache`."""
+
+    def __init__(self, manager: Machine) -> None:
+        self.manager, self.count = manager, 0
+        self.folder = manager.lab.work / "blog"
+        self.folder.mkdir()
+        (self.folder / "config.json").write_text(json.dumps({"cliPluginsExtraDirs": [f"{ROOT}/.build-tools/bin"]}))
+        self.deploy(waits=True)
+
+    def deploy(self, waits: bool = False) -> None:
+        """A deploy that waits repeats the last file and has to succeed; any other has a new number."""
+        self.count += not waits
+        server = {"image": "box:1", "command": ["sh", "-c", SERVER.replace("$", "$$")], "restart": "always"}
+        site = {"environment": {"NUMBER": self.count}, "depends_on": ["cache"], "ports": ["8083:80"], "scale": 2}
+        (self.folder / "compose.yaml").write_text(json.dumps({"services": {"cache": server, "site": server | site}}))
+        words = ["env", "-C", self.folder, f"DOCKER_CONFIG={self.folder}", f"WAGGLE_SOCKET={self.manager.socket}"]
+        words += [self.manager.lab.waggle, "deploy", *([] if waits else ["--detach"])]
+        run(*words, check=waits, timeout=90 if waits else 20)
+
+    def check(self) -> None:
+        """One more deploy finishes whatever the faults have interrupted."""
+        self.deploy(waits=True)
+        tasks = self.manager.docker("service", "ps", "-q", "-f", "desired-state=running", "blog_site").stdout.split()
+        found = [self.manager.docker("exec", task, "sh", "-c", "echo $NUMBER").stdout.strip() for task in tasks]
+        if found != [str(self.count)] * 2:
+            raise Failure(f"number {self.count} was deployed, and the tasks have {found}")
