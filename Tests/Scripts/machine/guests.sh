@@ -7,6 +7,7 @@
 # `kinds[N]` is `apparmor`, `old`, `newest` or `arm64` for a guest that is no plain Debian 13.
 declare here image root work space
 declare -a kinds
+output=$work/output
 
 # Runs a program beside the guests.
 client() { ip netns exec "$space" "$@"; }
@@ -67,7 +68,12 @@ boot() {
             -netdev "tap,id=lan,ifname=tap$n,script=no,downscript=no" \
             -device "virtio-net-pci,netdev=lan,mac=52:54:00:00:00:0$n,romfile="
     done
-    for n; do eventually "node$n has booted" has_booted "$n" none; done
+    for n; do
+        eventually "node$n has booted" has_booted "$n" none
+        # Debian sid's kernel switches processes every 0.7 ms, which is about what a switch takes under emulation.
+        [[ ${kinds[n]:-} != @(newest|arm64) ]] ||
+            on "$n" 'cd /sys/kernel/debug/sched && echo 20000000 > base_slice_ns && echo NO_HRTICK > features'
+    done
 }
 
 # Whether a guest is up, after another boot than this one: has_booted N BOOT_ID.
@@ -94,14 +100,14 @@ cut_power() {
 
 # Ends the scenario unless a command succeeds: check WHAT COMMAND...
 check() {
-    "${@:2}" > "$work/output" 2>&1 || give_up "$1"
+    "${@:2}" > "$output" 2>&1 || give_up "$1"
     echo "ok $((SECONDS / 60)) min: $1"
 }
 
 # The same for a command that succeeds within ten minutes; emulation is slow.
 eventually() {
     local end=$((SECONDS + 600))
-    until "${@:2}" > "$work/output" 2>&1; do
+    until "${@:2}" > "$output" 2>&1; do
         [ "$SECONDS" -lt "$end" ] || give_up "$1"
         sleep 2
     done
@@ -110,11 +116,21 @@ eventually() {
 
 give_up() {
     echo "FAILED: $1"
-    tail -n 20 "$work/output"
+    tail -n 20 "$output"
     for n in 1 2; do
         [ ! -e "$work/node$n.pid" ] || on "$n" 'journalctl -n 30 --no-pager -u waggle -u docker' || true
     done
     exit 1
+}
+
+# Runs a function for both guests side by side: for_both FUNCTION.
+for_both() {
+    local n pids=()
+    for n in 1 2; do
+        output=$work/output$n "$1" "$n" &
+        pids+=($!)
+    done
+    for n in "${pids[@]}"; do wait "$n"; done
 }
 
 not() { ! "$@"; }

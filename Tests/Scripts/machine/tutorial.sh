@@ -3,20 +3,23 @@
 # shellcheck disable=SC2016 # The guests expand the variables of their commands.
 declare root work
 
-# A health check in each second would take all of an emulated processor.
+# A health check in each second would take all of an emulated processor, and one alone can take a minute.
 sed -n "/<< 'END'/,/^    END/{//!s/^    //p}" "$root/docs/tutorial.md" |
-    sed 's/interval: 1s/interval: 20s, start_period: 10m/; s/replicas: 3/replicas: 2/' > "$work/share/shop.yml"
+    sed 's/interval: 1s/interval: 1m, start_interval: 20s, timeout: 5m, start_period: 10m/; s/replicas: 3/replicas: 2/' > "$work/share/shop.yml"
 printf '%s\n' '#!/bin/sh' 'printf "\r\n%s\n" "$REMOTE_ADDR"' > "$work/share/peer"
 fetch() { client curl --noproxy '*' -fs -m 10 "http://$1" | grep "$2"; }
 
-for n in 1 2; do
+set_up() {
+    local n=$1
     check "node$n passes the trial, and is set up" on "$n" 'waggle setup --check && waggle setup --yes'
     check "node$n has the images" on "$n" '
         mkdir -p box/bin && cp /usr/bin/busybox box/bin/ && chroot box /bin/busybox --install -s /bin
         install -D /mnt/peer box/cgi-bin/peer
         for tag in 1.36 1.37; do tar -C box -c . | docker import -m $tag -c "ENV PATH=/bin" - busybox:$tag; done'
-done
-check "the swarm is created" on 1 'docker swarm init --advertise-addr 192.0.2.1 && waggle volume default pinned'
+}
+for_both set_up
+# Emulated guests pause for seconds.
+check "the swarm is created" on 1 'docker swarm init --advertise-addr 192.0.2.1 --dispatcher-heartbeat 15s'
 check "node2 joins" on 2 "$(on 1 'docker swarm join-token worker | grep docker')"
 eventually "it has described itself" on 1 'docker node inspect node2 | grep NanoCPUs'
 check "the stack is deployed" on 1 'docker stack deploy --detach=true -c /mnt/shop.yml shop'

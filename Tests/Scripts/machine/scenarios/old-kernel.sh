@@ -7,7 +7,7 @@ boot "${!kinds[@]}"
 check "node1 enforces AppArmor's profiles" on 1 'systemctl is-active apparmor && grep enforce /sys/kernel/security/apparmor/profiles'
 check "node1 has ufw" on 1 'ufw allow 22,2377,7946/tcp && ufw allow 4788,4789,7946/udp && ufw --force enable'
 check "node2 has Linux 5.10" on 2 'uname -r | grep ^5.10'
-install_package 1 2
+for_both install_package
 # shellcheck source=../tutorial.sh
 source "$here/tutorial.sh"
 check "node2 routes answers to each node" routes_answers 2
