@@ -72,6 +72,8 @@ package struct DomainName: Hashable, Comparable, Sendable, CustomStringConvertib
     ///
     /// Throws: `.empty` for no text, `.label`, `.length`, `.escape`. Source: RFC 1035 §5.1.
     package init(_ text: some StringProtocol) throws(NameError) {
+        // Other modules call this unspecialised, and a `String` is read much faster then.
+        let text = String(text)
         if text == "." {
             bytes = []
             return
@@ -80,6 +82,8 @@ package struct DomainName: Hashable, Comparable, Sendable, CustomStringConvertib
         var label: [UInt8] = []
         var input = Array(text.utf8)[...]
         if input.isEmpty { throw .empty }
+        labels.reserveCapacity(input.count + 1)
+        label.reserveCapacity(Self.labelBytesMax)
         while let byte = input.popFirst() {
             if byte == UInt8(ascii: "\\") {
                 label.append(try Self.unescape(&input).foldedLetter)
@@ -105,7 +109,11 @@ package struct DomainName: Hashable, Comparable, Sendable, CustomStringConvertib
 
     package var isRoot: Bool { bytes.isEmpty }
 
-    package var labelCount: Int { labelStarts.count }
+    package var labelCount: Int {
+        var (at, count) = (0, 0)
+        while at < bytes.count { (at, count) = (at + 1 + Int(bytes[at]), count + 1) }
+        return count
+    }
 
     /// Offset of each label's length byte.
     package var labelStarts: [Int] {
@@ -188,7 +196,7 @@ package struct DomainName: Hashable, Comparable, Sendable, CustomStringConvertib
         }
         labels.append(UInt8(label.count))
         labels += label
-        label.removeAll()
+        label.removeAll(keepingCapacity: true)
     }
 
     private static func unescape(_ input: inout ArraySlice<UInt8>) throws(NameError) -> UInt8 {

@@ -14,7 +14,8 @@ package struct IPv4Address: Hashable, Comparable, Sendable, CustomStringConverti
     /// text.
     package init?(_ text: some StringProtocol) {
         var (total, field, digits, dots): (UInt32, UInt32, Int, Int) = (0, 0, 0, 0)
-        for byte in text.utf8 {
+        // Other modules call this unspecialised, and a `String` is read much faster then.
+        for byte in String(text).utf8 {
             if byte == UInt8(ascii: "."), digits > 0, dots < 3 {
                 (total, field, digits, dots) = (total << 8 | field, 0, 0, dots + 1)
                 continue

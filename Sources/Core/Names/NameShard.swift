@@ -103,7 +103,8 @@ struct NameShard: Sendable {
     func applying(_ edits: [Edit]) -> NameShard {
         let replaced = edits.compactMap { find($0.name) }
         let kept = pieces.filter { !replaced.contains($0.block.startIndex) }
-        let fresh = edits.compactMap { edit in
+        let ordered = edits.sorted { $0.tag == $1.tag ? $0.name < $1.name : $0.tag < $1.tag }
+        let fresh = ordered.compactMap { edit in
             edit.block.map { Piece(tag: edit.tag, block: $0[...]) }
         }
         return NameShard(kept + fresh)

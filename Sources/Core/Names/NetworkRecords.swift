@@ -215,6 +215,7 @@ package struct NetworkRecords {
             $0.condition == .starting
                 && (owner.service != nil || owner.offer != nil || Self.isTarget(owner.name, of: $0))
         }
+        if starting.isEmpty { return [] }
         return Set(starting.compactMap { service(of: $0, settlement)?.id }).sorted().map { id in
             let stack = aliased.first { $0.id == id }?.stack
             let seen = aliased.filter { $0.stack == stack }.map { Optional($0.id) }
@@ -240,7 +241,8 @@ package struct NetworkRecords {
         _ endpoints: some Collection<Endpoint>,
         _ settlement: ServiceSettlement
     ) -> [NameRecords.Variant] {
-        Set(aliased.map(\.stack)).sorted().map { stack in
+        if aliased.isEmpty { return [] }
+        return Set(aliased.map(\.stack)).sorted().map { stack in
             var gathered = Gathered()
             for service in aliased where service.stack == stack {
                 gather(service, for: owner, &gathered)
@@ -426,6 +428,7 @@ package struct NetworkRecords {
     private static func best<Value: Hashable & Comparable>(
         _ candidates: [Candidate<Value>]
     ) -> [Value] {
+        if candidates.count < 2 { return candidates.map(\.value) }
         var chosen: [Value] = []
         for condition in Endpoint.Condition.allCases where chosen.isEmpty {
             chosen = candidates.filter { $0.condition == condition }.map(\.value)

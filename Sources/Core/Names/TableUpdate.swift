@@ -83,8 +83,8 @@ struct TableUpdate: Sendable {
         var edits: [(name: DomainName, block: [UInt8]?)] = []
         edits.reserveCapacity(stepsByName.count)
         for level in stride(from: depth, to: 0, by: -1) {
-            for name in levels[level].keys.sorted() {
-                let touched = levels[level][name] ?? Touched()
+            // Unordered: names of one level do not depend on each other, and a shard sorts its own.
+            for (name, touched) in levels[level] {
                 let known = table.content(of: name)
                 let places = Self.places(known?.sources ?? [], after: touched.steps)
                 let children = Int(known?.childCount ?? 0) + touched.childDifference
@@ -123,6 +123,7 @@ struct TableUpdate: Sendable {
     /// The places after the changes, ascending.
     private static func places(_ known: [UInt32], after steps: [Step]) -> [UInt32] {
         if steps.isEmpty { return known }
+        if known.isEmpty, steps.count == 1, case .gained(let place) = steps[0] { return [place] }
         // The last change of each endpoint counts.
         var last: [UInt32: Bool] = [:]
         for step in steps {

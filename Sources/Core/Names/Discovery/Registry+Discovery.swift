@@ -164,12 +164,31 @@ extension Registry {
             for place in (discovery.placesByOwner[owner] ?? []).sorted() {
                 endpoints.change(at: place) { $0.isSuspected = isDegraded }
                 if endpoints[place].gossip?.isShadowed == false {
-                    touch(endpoints[place], &effect)
+                    touch(
+                        contestedNames(of: endpoints[place]),
+                        of: endpoints[place].network,
+                        &effect
+                    )
                 }
             }
         }
         flush()
         return effect
+    }
+
+    /// The names whose records depend on whether an endpoint is suspected.
+    ///
+    /// A name that it has alone keeps its records. A node suspects others just when it is overloaded.
+    private func contestedNames(of endpoint: Endpoint) -> [DomainName] {
+        let records = derivation(of: endpoint.network)
+        let names = records.names(of: endpoint)
+        guard !endpoint.isStarting, let table = networks[endpoint.network]?.table else {
+            return names
+        }
+        return names.filter {
+            $0 == endpoint.service?.name || endpoint.aliases.contains($0) || records.declares($0)
+                || tables[table].content(of: $0)?.sources.count != 1
+        }
     }
 
     // MARK: Audits
