@@ -24,7 +24,7 @@ struct NetlinkTests {
         var messages = NetlinkMessages(sequence: 1)
         messages.add(0, 16, resource: 10)
         map.remove(keys, &messages)
-        map.add(keys.map { ($0, .bytes([10, 30, 0, 5])) }, &messages)
+        map.add(keys.map { ($0, [10, 30, 0, 5]) }, &messages)
         #expect(Array(messages.bytes.prefix(160)) == Self.number(expected))
     }
 

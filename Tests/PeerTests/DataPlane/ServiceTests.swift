@@ -94,7 +94,7 @@ struct ServiceTests {
         }
     }
 
-    @Test("a change among more services than fit at first reaches the kernel")
+    @Test("a change among a thousand services reaches the kernel")
     func scale() async throws {
         try await Self.withServers(1) { spaces, plane in
             let box = spaces.containers[0]
@@ -128,7 +128,10 @@ struct ServiceTests {
                 #expect(await plane.setServices(Self.services([Self.first: [0]])) == [])
                 #expect(try await Teller.ask(box, "tcp", Self.first) == ["\(Self.first) 0"])
                 #expect(await goesOn())
-                for damage in ["flush chain ip waggle balance", "flush map ip waggle choose"] {
+                for damage in [
+                    "flush chain ip waggle balance", "flush chain ip waggle draw",
+                    "flush map ip waggle choose",
+                ] {
                     try await require("ip netns exec \(box.name) nft \(damage)")
                     #expect(await plane.repair() == [])
                     #expect(try await Teller.ask(box, "tcp", Self.first) == ["\(Self.first) 0"])

@@ -173,7 +173,7 @@ class Flows:
             "999",
         ]
         self.docker("service", "create", "-d", "--no-resolve-image", *words)
-        until(180, lambda: "goto one_of_17" in self.inside("nft list map ip waggle choose"), pause=0.5)
+        until(180, lambda: "mod 17" in self.inside("nft list chain ip waggle draw"), pause=0.5)
         others = [self.server, *(f"/run/netns/{name}" for name in self.worker.namespaces())]
         places = (folder / "log").read_text().split()
         count = sum(places.count(str(pathlib.Path(space).stat().st_ino)) for space in others)

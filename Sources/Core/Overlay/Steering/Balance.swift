@@ -5,8 +5,8 @@ package typealias VirtualIPs = [IPv4Address: [IPv4Address]]
 
 /// Where the packet filter of a container, or of the mesh, sends new connections.
 ///
-/// One map leads from a service and a number to a backend, another one from a service to the rule
-/// that draws one of its numbers.
+/// One map leads from a service and a number to a backend, another one from a service to the
+/// count of its backends.
 package struct Balance: Hashable, Sendable {
     /// One for each network, whose containers share its storage; the first with an address counts.
     package var networks: [VirtualIPs]
@@ -22,9 +22,6 @@ package struct Balance: Hashable, Sendable {
     package var services: VirtualIPs {
         networks.dropFirst().reduce(networks.first ?? [:]) { $0.merging($1) { first, _ in first } }
     }
-
-    /// At least the number of its services.
-    package var count: Int { networks.reduce(ports.count) { $0 + $1.count } }
 
     /// Leaves each service without backends those of these addresses that it has had; returns whether it did.
     ///

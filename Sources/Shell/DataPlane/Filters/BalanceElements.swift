@@ -52,21 +52,14 @@ extension NodePort.Transport {
 
 /// The two maps of a packet filter that lead from services to backends.
 struct BalanceMaps {
-    private static let drawPrefix = "one_of_"
-
     let table: String
     private var choices: FilterMap { FilterMap(table: table, name: "choose") }
     private var backends: FilterMap { FilterMap(table: table, name: "backends") }
 
-    /// The name of the chain that draws one of `count` backends.
-    private static func chain(_ count: Int) -> String {
-        count == 0 ? "refuse" : "\(drawPrefix)\(count)"
-    }
-
-    /// `draws`: the numbers of backends that have no chain yet.
+    /// `draws`: the numbers of backends that have no rule yet.
     func put(_ change: BalanceChange, draws: Set<Int>, in batch: inout NetlinkMessages) {
         for count in draws.sorted() where count > 0 {
-            batch.addDraw(Self.chain(count), of: count, next: "translate", table: table)
+            batch.addDraw(of: count, next: "translate", chain: "draw", table: table)
         }
         put(change.services, in: &batch)
         put(change.ports, in: &batch)
@@ -75,9 +68,9 @@ struct BalanceMaps {
     private func put(_ change: MapChange<some BalancedService>, in batch: inout NetlinkMessages) {
         choices.remove(change.removedChoices.map { $0.service.key }, &batch)
         backends.remove(change.removedBackends.map { $0.key }, &batch)
-        backends.add(change.addedBackends.map { ($0.key, .bytes($0.address.key)) }, &batch)
+        backends.add(change.addedBackends.map { ($0.key, $0.address.key) }, &batch)
         let added = change.addedChoices
-        choices.add(added.map { ($0.service.key, .chain(Self.chain($0.count))) }, &batch)
+        choices.add(added.map { ($0.service.key, UInt32($0.count).nativeBytes) }, &batch)
     }
 
     /// What the maps have; `isWhole`: whether they have exactly that, or another program was there.
@@ -86,29 +79,27 @@ struct BalanceMaps {
     ) throws(NetlinkRefusal) -> (services: [Service: [IPv4Address]], isWhole: Bool) {
         let (chosen, rows) = (try choices.elements(socket), try backends.elements(socket))
         var numbered: [Service: [(number: UInt32, address: IPv4Address)]] = [:]
-        for case (let key, .bytes(let value)) in rows ?? [] {
+        for (key, value) in rows ?? [] {
             guard let service = Service(key: key.dropLast(4)),
-                let address = IPv4Address(key: value[...])
+                let address = IPv4Address(key: value)
             else { continue }
             numbered[service, default: []].append((key.suffix(4).native, address))
         }
         var services: [Service: [IPv4Address]] = [:]
         var (count, isWhole) = (0, true)
-        for case (let key, .chain(let chain)) in chosen ?? [] {
+        // Release 0.1.0 has the same keys, with verdicts for values.
+        for (key, value) in chosen ?? [] {
             guard let service = Service(key: key) else { continue }
             let own = (numbered[service] ?? []).sorted { $0.number < $1.number }
             services[service] = own.map { $0.address }
             count += own.count
             let hasGaps = own.last.map { $0.number != own.count - 1 } ?? false
-            if hasGaps || chain != Self.chain(own.count) { isWhole = false }
+            if hasGaps || Array(value) != UInt32(own.count).nativeBytes { isWhole = false }
         }
         return (services, isWhole && count == rows?.count && services.count == chosen?.count)
     }
 }
 
 extension MapChange.Backend where Service: BalancedService {
-    /// The kernel draws numbers in the machine's order of bytes.
-    fileprivate var key: [UInt8] {
-        service.key + [0, 8, 16, 24].map { UInt8(truncatingIfNeeded: number.littleEndian >> $0) }
-    }
+    fileprivate var key: [UInt8] { service.key + UInt32(number).nativeBytes }
 }

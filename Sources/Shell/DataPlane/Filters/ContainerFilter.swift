@@ -8,19 +8,14 @@ import Synchronization
 /// Its socket stays open, because opening and closing take longer than most changes. Its lock is
 /// held only for some messages, never for a program or a search among connections.
 final class ContainerFilter: Sendable {
-    /// The kernel looks at all services after each change, which is faster with a limit.
-    private static let sizeMin = 1 << 10
-
     private struct State {
         var tables: WatchedTables
         /// Nil before the first load and after the removal.
         var rules: (role: FilterRole, template: FilterTemplate)?
         var route: AnswerRoute?
         var balance = Balance()
-        /// The numbers of backends that have a chain.
+        /// The numbers of backends that have a rule.
         var draws: Set<Int> = []
-        /// How many services fit.
-        var size = 0
         /// Whether `Steering` has seen the maps since anything else may have changed them.
         var isRead = false
         /// Whether the set `traces` covers all flows.
@@ -107,14 +102,13 @@ final class ContainerFilter: Sendable {
     private func replace(_ state: inout State, with balance: Balance) throws(NetlinkRefusal) {
         guard let (role, template) = state.rules else { return }
         let (table, all) = (maps.table, BalanceChange(from: Balance(), to: balance))
-        let size = max(Self.sizeMin, 2 * balance.count)
         var leg: MeshLeg?
         if case .container(let own) = role { leg = own }
         let rewrites = state.route?.meshes == nil
         var names = leg == nil ? [] : NetlinkMessages.replyTables(table, rewrites: rewrites)
         names.append((2, table))
         try state.tables.replace(names) { batch in
-            template.put(sizes: ["choose": size], in: &batch)
+            template.put(in: &batch)
             maps.put(all, draws: Set(all.counts), in: &batch)
             guard let leg else { return }
             batch.keepReplyPath(device: leg.interface, table: table, rewrites: rewrites)
@@ -125,7 +119,7 @@ final class ContainerFilter: Sendable {
             }
         }
         (state.balance, state.draws) = (balance, Set(all.counts + [0]))
-        (state.size, state.isTraced) = (size, false)
+        state.isTraced = false
     }
 
     // MARK: Backends
@@ -163,9 +157,7 @@ final class ContainerFilter: Sendable {
         try state.withLock { state in
             guard state.isRead else { return false }
             state.isRead = false
-            if new.count > state.size {
-                try replace(&state, with: new)
-            } else if !change.isEmpty {
+            if !change.isEmpty {
                 let draws = Set(
                     change.counts.filter { [known = state.draws] in !known.contains($0) }
                 )

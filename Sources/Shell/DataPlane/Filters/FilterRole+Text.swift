@@ -15,11 +15,11 @@ extension FilterRole {
         \(maps(key: "ip daddr", type: "ipv4_addr"))
         chain balance {
           type nat hook output priority -100;
-          ip daddr vmap @choose
+          meta priority set ip daddr map @choose goto spread
         }
         chain forwarded {
           type nat hook prerouting priority -100;
-          ip daddr vmap @choose
+          meta priority set ip daddr map @choose goto spread
         }
 
         """
@@ -35,7 +35,7 @@ extension FilterRole {
         \(maps(key: "meta l4proto . th dport", type: "inet_proto . inet_service"))
         chain balance {
           type nat hook prerouting priority -100;
-          iifname "\(RoutingMesh.entry)" meta l4proto . th dport vmap @choose
+          iifname "\(RoutingMesh.entry)" meta priority set meta l4proto . th dport map @choose goto spread
           iifname "\(RoutingMesh.entry)" meta l4proto udp drop
         }
         chain hide {
@@ -52,7 +52,9 @@ extension FilterRole {
         """
     }
 
-    /// `choose` leads to a chain `one_of_N`, which draws a number and goes on to `translate`.
+    /// `choose` has a service's count of backends, and `draw` a rule for each count.
+    ///
+    /// With verdicts in a map, the kernel would check all services after each change.
     ///
     /// Numbers are drawn at random: a counter would be shared by all services with as many
     /// backends, and two that are called in turn would each get the same backend every time.
@@ -70,7 +72,14 @@ extension FilterRole {
           reject
         }
         map backends { type \(type) . classid : ipv4_addr; }
-        map choose { type \(type) : verdict; }
+        map choose { type \(type) : classid; }
+        chain draw {
+        }
+        chain spread {
+          meta priority 0:0 goto refuse
+          jump draw
+          drop
+        }
         chain translate {
           dnat ip to \(key) . meta priority map @backends
           drop

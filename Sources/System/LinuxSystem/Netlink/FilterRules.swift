@@ -60,13 +60,11 @@ extension NetlinkMessages {
         replace(table, chain: "to_mesh", at: .egress(of: device)) { $0.putMarkToDestination() }
     }
 
-    /// Adds a chain with the rule `meta priority set numgen random mod COUNT goto NEXT`.
-    package mutating func addDraw(_ chain: String, of count: Int, next: String, table: String) {
-        add(Number.tables, Number.addChain, .create) { message in
-            message.put(1, table)
-            message.put(3, chain)
-        }
+    /// Adds the rule `meta priority COUNT meta priority set numgen random mod COUNT goto NEXT`.
+    package mutating func addDraw(of count: Int, next: String, chain: String, table: String) {
         addRule(to: chain, of: table) { rule in
+            rule.putLoad("meta", key: Number.priority)
+            rule.putComparison(Number.isEqual, UInt32(count).nativeBytes)
             rule.putExpression("numgen") { draw in
                 draw.put(1, Number.register)
                 draw.put(2, UInt32(count))
@@ -211,5 +209,12 @@ extension NetlinkMessages {
             expression.put(1, name)
             expression.nest(2, body)
         }
+    }
+}
+
+extension UInt32 {
+    /// In the machine's order, as the kernel keeps a packet's priority.
+    package var nativeBytes: [UInt8] {
+        [0, 8, 16, 24].map { UInt8(truncatingIfNeeded: littleEndian >> UInt32($0)) }
     }
 }

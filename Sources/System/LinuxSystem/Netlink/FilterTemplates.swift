@@ -112,34 +112,25 @@ package struct FilterTemplate: Sendable {
         return NetlinkPart(kind: expressions.kind, bytes: list.bytes[...])
     }
 
-    /// Replaces the table; `sizes` has other limits for sets, by their names.
-    package func put(
-        port: UInt16? = nil,
-        sizes: [String: Int] = [:],
-        in batch: inout NetlinkMessages
-    ) {
+    /// Replaces the table.
+    package func put(port: UInt16? = nil, in batch: inout NetlinkMessages) {
         // Only a table that is there can be deleted.
         batch.add(Number.tables, Number.addTable, .create) { $0.put(1, table) }
         batch.deleteTable(table)
         batch.add(Number.tables, Number.addTable, .create) { $0.put(1, table) }
         for (place, part) in parts.enumerated() {
             batch.add(Number.tables, part.kind, [.create, .append]) { message in
-                var size: Int?
                 for attribute in part.attributes {
-                    if part.kind == Number.addSet, attribute.kind == 2 {
-                        size = sizes[attribute.bytes.text]
-                    }
                     if part.kind == Number.addRule, let port {
                         let bytes = Array(attribute.bytes)
                         message.put(
                             attribute.kind,
                             Self.replacing(Self.anyPort, by: port, in: bytes)
                         )
-                    } else if size == nil || attribute.kind != Number.setLimits {
+                    } else {
                         message.put(attribute.kind, attribute.bytes)
                     }
                 }
-                if let size { message.nest(Number.setLimits) { $0.put(1, UInt32(size)) } }
                 if part.kind == Number.addSet { message.put(Number.setID, UInt32(place + 1)) }
             }
         }

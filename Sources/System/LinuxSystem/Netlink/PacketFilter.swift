@@ -50,13 +50,6 @@ package enum FilterFamily: UInt8, Sendable {
 
 /// A map or a set of nftables.
 package struct FilterMap: Sendable {
-    /// The value of an element.
-    package enum Value: Sendable {
-        case bytes([UInt8])
-        /// Leads to the chain of this name.
-        case chain(String)
-    }
-
     /// The elements of a message have to fit into 64 KB.
     private static let elementsMax = 500
 
@@ -71,15 +64,10 @@ package struct FilterMap: Sendable {
     }
 
     /// Adds elements that are not there.
-    package func add(_ elements: [(key: [UInt8], value: Value)], _ batch: inout NetlinkMessages) {
+    package func add(_ elements: [(key: [UInt8], value: [UInt8])], _ batch: inout NetlinkMessages) {
         change(elements, Number.addElements, .create, &batch) { element, message in
             message.nest(1) { $0.put(1, element.key) }
-            message.nest(2) { data in
-                switch element.value {
-                case .bytes(let bytes): data.put(1, bytes)
-                case .chain(let chain): data.putVerdict(goto: chain)
-                }
-            }
+            message.nest(2) { $0.put(1, element.value) }
         }
     }
 
@@ -90,10 +78,10 @@ package struct FilterMap: Sendable {
         }
     }
 
-    /// All elements, with empty values for those of a set; nil if the map is not there.
+    /// All elements, with empty values for those of a set and for verdicts; nil if the map is not there.
     package func elements(
         _ socket: NetlinkSocket
-    ) throws(NetlinkRefusal) -> [(key: ArraySlice<UInt8>, value: Value)]? {
+    ) throws(NetlinkRefusal) -> [(key: ArraySlice<UInt8>, value: ArraySlice<UInt8>)]? {
         let parts: [NetlinkPart]
         do throws(NetlinkRefusal) {
             parts = try socket.send { batch in
@@ -107,8 +95,7 @@ package struct FilterMap: Sendable {
             return nil
         }
         return parts.flatMap { NetlinkPart.attributes(in: $0[3] ?? []) }.map { element in
-            let chain = element[2, 2, 2].map { Value.chain($0.text) }
-            return (element[1, 1] ?? [], chain ?? .bytes(Array(element[2, 1] ?? [])))
+            (element[1, 1] ?? [], element[2, 1] ?? [])
         }
     }
 
