@@ -164,14 +164,12 @@ package struct NetworkRecords {
 
         init(_ name: DomainName) {
             self.name = name
-            let parent = name.parent
-            let first = name.firstLabel
-            service = first == SpecialNames.tasks ? parent : nil
+            service = name.bytes.starts(with: SpecialNames.tasks.bytes) ? name.parent : nil
             address = ReverseName.address(of: name)
-            if first.bytes.count > 1, first.bytes[1] == UInt8(ascii: "_"), let parent,
+            if name.bytes.count > 1, name.bytes[1] == UInt8(ascii: "_"), let parent = name.parent,
                 let service = parent.parent
             {
-                offer = (first, parent.firstLabel, service)
+                offer = (name.firstLabel, parent.firstLabel, service)
             } else {
                 offer = nil
             }
@@ -264,7 +262,7 @@ package struct NetworkRecords {
         _ settlement: ServiceSettlement
     ) -> [NameRecords.Variant] {
         var all: [String: Gathered] = [:]
-        for endpoint in endpoints {
+        for endpoint in endpoints where endpoint.service == nil {
             guard case .sandbox(let name) = endpoint.tie,
                 let project = sandboxes[name]?.owner?.stack,
                 project.hasPrefix(Sandbox.Owner.projectPrefix)

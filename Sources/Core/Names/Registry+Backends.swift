@@ -12,7 +12,7 @@ extension Registry {
         let directory = directory(of: network)
         // Declared ones come last: the address of a removed service may be theirs by now.
         let removed = served.filter { directory.service(named: $0) == nil }
-        for name in removed + directory.services.map(\.name) {
+        for name in removed + directory.services.filter({ $0.vip != nil }).map(\.name) {
             let (vip, tasks) = balance(of: name, in: network)
             if let vip { backends[vip] = tasks }
         }
@@ -28,7 +28,8 @@ extension Registry {
         of service: DomainName,
         in network: DomainName
     ) -> (vip: IPv4Address?, backends: [IPv4Address]) {
-        derivation(of: network).balance(of: service, from: sources(of: service, in: network))
+        let places = table(of: network)?.content(of: service)?.sources ?? []
+        return derivation(of: network).balance(of: service, from: places.map { endpoints[$0] })
     }
 
     /// All tasks of the service with a virtual address, in order of id.

@@ -34,11 +34,23 @@ package enum ReverseName {
 
     /// The address of a reverse name; nil for every other name.
     package static func address(of name: DomainName) -> IPAddress? {
-        guard isReverse(name) else { return nil }
+        if name.isAtOrBelow(zone4) { return address4(name.bytes).map { .v4($0) } }
+        guard name.isAtOrBelow(zone6) else { return nil }
         var key = NameKey(seed: 0)
         key.load(name)
         guard let reading = read(key), reading.isAddress else { return nil }
         return reading.block.network
+    }
+
+    /// Each endpoint has such a name, and a key would cost three allocations.
+    private static func address4(_ bytes: [UInt8]) -> IPv4Address? {
+        var (value, start): (UInt32, Int) = (0, 0)
+        for shift in stride(from: UInt32(0), to: 32, by: 8) {
+            let end = start + 1 + Int(bytes[start])
+            guard let byte = decimal(start + 1..<end, { bytes[$0] }) else { return nil }
+            (value, start) = (value | UInt32(byte) << shift, end)
+        }
+        return start + zone4.bytes.count == bytes.count ? IPv4Address(value) : nil
     }
 
     static func isReverse(_ name: DomainName) -> Bool {
@@ -72,7 +84,8 @@ package enum ReverseName {
         var value: UInt32 = 0
         var fields = 0
         while fields < min(labels, 4) {
-            guard let byte = decimal(key, label: labels - 1 - fields) else { break }
+            let range = key.labelRange(labels - 1 - fields)
+            guard let byte = decimal(range, { key.byte($0) }) else { break }
             value |= UInt32(byte) << UInt32(24 - 8 * fields)
             fields += 1
         }
@@ -104,16 +117,16 @@ package enum ReverseName {
     }
 
     /// A label of 1 to 3 digits up to 255 without a leading zero.
-    private static func decimal(_ key: borrowing NameKey, label: Int) -> UInt8? {
-        let range = key.labelRange(label)
+    @inline(__always)
+    private static func decimal(_ range: Range<Int>, _ byteAt: (Int) -> UInt8) -> UInt8? {
         guard range.count <= 3 else { return nil }
         var value = 0
         for index in range {
-            let byte = key.byte(index)
+            let byte = byteAt(index)
             guard (48...57).contains(byte) else { return nil }
             value = value * 10 + Int(byte - 48)
         }
-        if range.count > 1, key.byte(range.lowerBound) == 48 { return nil }
+        if range.count > 1, byteAt(range.lowerBound) == 48 { return nil }
         return UInt8(exactly: value)
     }
 

@@ -24,7 +24,7 @@ struct NameSources {
             let belongsToService = name.bytes.count > 1 && name.bytes[1] == UInt8(ascii: "_")
             return NameRecords(sets: [], standing: belongsToService ? .whole : .underSuffixOnly)
         }
-        let own = records.records(of: name, from: sources.lazy.map { endpoints[$0] })
+        let own = records.records(of: name, from: sources.map { endpoints[$0] })
         return fromFiles.map { own.adding($0.sets) } ?? own
     }
 
@@ -53,13 +53,16 @@ struct TableUpdate: Sendable {
         case lost(UInt32)
     }
 
-    private var stepsByName: [DomainName: [Step]] = [:]
+    /// By the number of labels.
+    private var levels: [[DomainName: Touched]] = [[:]]
 
     mutating func note(_ name: DomainName, _ step: Step?) {
+        let level = name.labelCount
+        while levels.count <= level { levels.append([:]) }
         if let step {
-            stepsByName[name, default: []].append(step)
-        } else if stepsByName[name] == nil {
-            stepsByName[name] = []
+            levels[level][name, default: Touched()].steps.append(step)
+        } else if levels[level][name] == nil {
+            levels[level][name] = Touched()
         }
     }
 
@@ -75,14 +78,10 @@ struct TableUpdate: Sendable {
         to table: NetworkTable,
         from sources: NameSources
     ) -> [(name: DomainName, block: [UInt8]?)] {
-        // Unordered: a maximum has no order.
-        let depth = stepsByName.keys.lazy.map { $0.labelCount }.max() ?? 0
-        var levels = [[DomainName: Touched]](repeating: [:], count: depth + 1)
-        // Unordered: the results are dictionaries.
-        for (name, steps) in stepsByName { levels[name.labelCount][name] = Touched(steps: steps) }
+        var levels = levels
         var edits: [(name: DomainName, block: [UInt8]?)] = []
-        edits.reserveCapacity(stepsByName.count)
-        for level in stride(from: depth, to: 0, by: -1) {
+        edits.reserveCapacity(levels.reduce(0) { $0 + $1.count })
+        for level in levels.indices.dropFirst().reversed() {
             // Unordered: names of one level do not depend on each other, and a shard sorts its own.
             for (name, touched) in levels[level] {
                 let known = table.content(of: name)
@@ -116,6 +115,8 @@ struct TableUpdate: Sendable {
             childCount: UInt32(children)
         )
         var block: [UInt8] = []
+        // Enough for one record.
+        block.reserveCapacity(128)
         NameBlock.append(name, content, image: sources.compiler.image, to: &block)
         return block
     }

@@ -66,6 +66,7 @@ extension RecordCompiler {
 
     private static func image(of set: RecordSet) -> [UInt8] {
         var records: [UInt8] = []
+        records.reserveCapacity(48 + 16 * set.data.count)
         var ends: [Int] = []
         for data in set.data {
             RecordEncoder.append(
@@ -100,7 +101,9 @@ extension RecordCompiler {
         image.append(number: glueCount, bytes: 2)
         image.append(number: glue.count, bytes: 4)
         if !isUniform { for end in ends { image.append(number: end, bytes: 4) } }
-        return image + records + glue
+        image += records
+        image += glue
+        return image
     }
 }
 

@@ -143,8 +143,8 @@ extension TableSync {
     mutating func announcePeers(in id: NetworkID, after old: [[UInt8]: PeerRecord]) {
         guard tables[id] != nil else { return }
         let new = swarm.peers[id] ?? [:]
-        let changes = Set(old.keys).union(new.keys).sorted { $0.lexicographicallyPrecedes($1) }
-            .filter { old[$0] != new[$0] }
+        let changes = Set(old.keys).union(new.keys).filter { old[$0] != new[$0] }
+            .sorted { $0.lexicographicallyPrecedes($1) }
             .map { NetworkDB.OwnChange(id, EntryKey(.peers, $0), new[$0].map(codec.peer)) }
         if !changes.isEmpty { turn.inputs.append(.change(changes)) }
     }
