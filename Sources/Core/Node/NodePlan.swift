@@ -15,7 +15,7 @@ package struct NodePlan: Hashable, Sendable {
         hostLimits = assignment.hostLimits
         mesh = assignment.routingMesh
         wireGuardPeers = assignment.wireGuardPeers
-        for (id, task) in assignment.tasks {
+        for (id, task) in assignment.tasks where task.isLive {
             taskPorts[OverlayID(id)] = assignment.meshPorts(of: task)
         }
     }

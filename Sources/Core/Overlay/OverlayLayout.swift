@@ -56,6 +56,8 @@ struct OverlayLayout {
             uniquingKeysWith: { first, _ in first }
         )
         var egress = tables.gateway.map { EgressAddresses($0, tables.containers, view) }
+        ports.reserveCapacity(2 * tables.containers.count)
+        known.reserveCapacity(tables.containers.count)
         for container in tables.containers {
             do throws(OverlayFault) {
                 let legs = try legs(of: container, &egress)
@@ -66,8 +68,9 @@ struct OverlayLayout {
             }
             known.insert(container.id)
         }
-        let own = containers.map(\.container).filter { !$0.isForeign }
-        let used = Set(own.flatMap { $0.legs.map(\.network) })
+        let used = Set(
+            containers.flatMap { $0.container.isForeign ? [] : $0.container.legs.map(\.network) }
+        )
         networks = used.sorted().compactMap { byID[$0] }
     }
 
@@ -161,7 +164,9 @@ struct OverlayLayout {
     static func isPort(_ name: String, in place: OverlayPlace) -> Bool {
         let prefix = place == .node ? gatewayPort : networkPort
         return name.hasPrefix(prefix) && name.utf8.count == prefix.utf8.count + 8
-            && name.dropFirst(prefix.utf8.count).allSatisfy(\.isHexDigit)
+            && name.utf8.suffix(8).allSatisfy {
+                (48...57).contains($0) || (97...102).contains($0 | 32)
+            }
     }
 }
 

@@ -78,7 +78,7 @@ package struct OverlayTables: Hashable, Sendable {
     }
 
     /// Whether a plan has to remove a container that has ended, since its address has a new owner.
-    package var hasReplacedContainers: Bool { currentContainers.count < containers.count }
+    package var hasReplacedContainers: Bool { containers.indices.contains(where: isReplaced) }
 
     /// Adds the mesh as a container in this namespace.
     package mutating func addMesh(in path: NamespacePath, number: UInt64 = 0) {
@@ -89,20 +89,24 @@ package struct OverlayTables: Hashable, Sendable {
 
     /// The containers without those that have ended and whose address another one has by now.
     var currentContainers: [AttachedContainer] {
-        guard containers.contains(where: \.hasEnded) else { return containers }
-        return containers.enumerated().filter { place, container in
-            !container.hasEnded || !container.legs.contains { isTaken($0, after: place) }
-        }
-        .map(\.element)
+        guard hasReplacedContainers else { return containers }
+        return containers.indices.filter { !isReplaced(at: $0) }.map { containers[$0] }
     }
 
-    private func isTaken(_ leg: ContainerLeg, after place: Int) -> Bool {
-        containers[(place + 1)...].flatMap(\.legs).contains {
-            $0.network == leg.network && $0.address == leg.address
-        }
-            || (peers[leg.network] ?? []).contains {
-                $0.address == leg.address.address && $0.node != tunnel?.address
+    /// It goes by indices, since copies of containers would take most of its time.
+    private func isReplaced(at place: Int) -> Bool {
+        guard containers[place].hasEnded else { return false }
+        return containers[place].legs.contains { leg in
+            let isHere = (place + 1..<containers.count).contains { later in
+                containers[later].legs.contains {
+                    $0.address == leg.address && $0.network == leg.network
+                }
             }
+            return isHere
+                || (peers[leg.network] ?? []).contains {
+                    $0.address == leg.address.address && $0.node != tunnel?.address
+                }
+        }
     }
 }
 

@@ -34,10 +34,12 @@ struct Reconciler: Sendable {
     func run(_ tables: OverlayTables, _ memory: inout Memory) -> [OverlayProblem] {
         var tables = tables
         var refused = filters.sweepProblems
+        let own = Result { () throws(SystemError) in try FileIdentity(path: settings.nodeNamespace)
+        }
         tables.containers = tables.containers.compactMap { container in
             do throws(OverlayProblem) {
                 var container = container
-                container.namespaceNumber = try namespaceNumber(of: container)
+                container.namespaceNumber = try namespaceNumber(of: container, beside: own)
                 return container
             } catch {
                 refused.append(error)
@@ -119,12 +121,13 @@ struct Reconciler: Sendable {
 
     /// Throws: why the container cannot have legs, whatever the kernel shows of them.
     private func namespaceNumber(
-        of container: AttachedContainer
+        of container: AttachedContainer,
+        beside node: Result<FileIdentity, SystemError>
     ) throws(OverlayProblem) -> UInt64 {
         let path = container.namespace.description
         let reason: Complaint
         do throws(SystemError) {
-            let own = try FileIdentity(path: settings.nodeNamespace)
+            let own = try node.get()
             let namespace = try FileIdentity(path: path)
             if namespace != own { return namespace.inode }
             reason = "it shares the node's network namespace"

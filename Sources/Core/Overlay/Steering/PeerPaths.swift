@@ -84,7 +84,7 @@ struct PeerPaths: Sendable {
     /// The networks of this node's containers that reach other nodes.
     private static func sources(in tables: OverlayTables) -> [PeerRows.Source] {
         guard let node = tables.tunnel?.address else { return [] }
-        let legs = tables.currentContainers.filter { !$0.isForeign }.flatMap(\.legs)
+        let legs = tables.currentContainers.flatMap { $0.isForeign ? [] : $0.legs }
         var own = Dictionary(grouping: legs, by: \.network)
         return tables.networks.filter { !$0.tunnels.isEmpty }.compactMap { network in
             own.removeValue(forKey: network.id).map {

@@ -43,6 +43,8 @@ package struct SteeringNews: Sendable {
     /// Nothing has happened.
     package init() {}
 
+    var isEmpty: Bool { changed.isEmpty && seen.isEmpty && gone.isEmpty && keyed == nil }
+
     /// Notes a step of a plan, whether it has succeeded or not; returns whether a pass is due.
     package mutating func note(_ step: OverlayPlan.Step) -> Bool {
         let places = step.operations.compactMap { operation -> OverlayPlace? in

@@ -76,6 +76,8 @@ package struct Steering: Sendable {
     private var ports = Choice<NodePort>()
     /// The filters that have the choices of the last pass, with the networks that were known.
     private var current: [NamespacePath: [OverlayID?]] = [:]
+    /// The tables of the last pass, if that has left nothing to do.
+    private var settled: OverlayTables?
 
     /// Knows nothing of the kernel.
     package init() {}
@@ -88,6 +90,7 @@ package struct Steering: Sendable {
         _ news: SteeringNews,
         _ kernel: inout some SteeredKernel
     ) -> Report {
+        if news.isEmpty, tables == settled { return Report() }
         var report = pass(tables, news, &kernel)
         for _ in 1..<OverlayPlan.attemptsMax where !report.problems.isEmpty {
             report = pass(tables, SteeringNews(), &kernel)
@@ -109,7 +112,7 @@ package struct Steering: Sendable {
         }
         let (differences, ofMesh) = choose(tables, ended: ended, &report)
         let before = current
-        current = [:]
+        (current, settled) = (Dictionary(minimumCapacity: before.count), tables)
         for container in tables.containers where !container.hasEnded {
             let (path, all) = (container.namespace, container.legs.map(\.network))
             let known = all.map { services[$0] == nil ? nil : $0 }
@@ -125,11 +128,14 @@ package struct Steering: Sendable {
                 }
             if !isDone {
                 report.lagging.formUnion(all)
-            } else if !isKeeping {
+            } else if isKeeping {
+                settled = nil
+            } else {
                 current[path] = known
             }
         }
         paths.close(isComplete: tables.isComplete, &kernel, &report)
+        if report != Report() { settled = nil }
         return report
     }
 
