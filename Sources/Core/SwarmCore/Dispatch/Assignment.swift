@@ -33,10 +33,13 @@ package struct Assignment: Sendable {
     }
 
     /// `publishers`: the services that the node knows anyway.
+    ///
+    /// Tasks that are the same in `other` are left out, but not their networks, services and drains.
     init(
         of node: NodeID,
         in state: ClusterState,
-        beside publishers: SortedMap<ServiceID, ServiceAddresses>
+        beside publishers: SortedMap<ServiceID, ServiceAddresses>,
+        comparedWith other: ClusterState? = nil
     ) {
         services = publishers
         mesh = state.meshAddress(of: node)
@@ -47,13 +50,15 @@ package struct Assignment: Sendable {
             self.mesh = nil
         }
         if let mesh { networks[mesh.network] = state.network(mesh.network) }
-        for task in state.tasks(on: node) where task.observed >= .assigned {
-            tasks[task.id] = task
-            if let time = state.drain(of: task) { drainTimes[task.id] = time }
-            for attachment in task.attachments where networks[attachment.network] == nil {
+        var seen: Set<NetworkID> = []
+        for task in state.sharedTasks(on: node) where task.value.observed >= .assigned {
+            if other?.tasks[task.id] !== task { tasks[task.id] = task.value }
+            if task.value.isDraining { drainTimes[task.id] = state.drain(of: task.value) }
+            for attachment in task.value.attachments where seen.insert(attachment.network).inserted
+            {
                 networks[attachment.network] = state.network(attachment.network)
             }
-            if let service = task.service, services[service] == nil {
+            if let service = task.value.service, !services.contains(service) {
                 services[service] = state.find(service).map { ServiceAddresses(of: $0.value) }
             }
         }

@@ -75,7 +75,7 @@ extension ClusterState {
             if network(attachment.network)?.spec.isIngress == true {
                 ids.formUnion(nodes.map(\.key))
             } else {
-                ids.formUnion(tasks(on: attachment.network).filter(\.isLive).compactMap(\.node))
+                ids.formUnion(sharedTasks(on: attachment.network).compactMap { $0.value.node })
             }
         }
         return ids.sorted().compactMap { find($0)?.value }.filter { $0.status.state != .down }

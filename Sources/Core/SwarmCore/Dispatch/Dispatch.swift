@@ -207,10 +207,20 @@ package struct Dispatch: ~Copyable, Engine {
             guard let link = sessions[node] else { continue }
             var change = AssignmentChange()
             if news.changedNodes.contains(node) {
-                let old = Assignment(of: node, in: news.sent, beside: SortedMap())
-                let new = Assignment(of: node, in: state, beside: SortedMap())
+                let old = Assignment(
+                    of: node,
+                    in: news.sent,
+                    beside: SortedMap(),
+                    comparedWith: state
+                )
+                let new = Assignment(
+                    of: node,
+                    in: state,
+                    beside: SortedMap(),
+                    comparedWith: news.sent
+                )
                 change = AssignmentChange(from: old, to: new)
-                change.names = names.names(for: new, after: old)
+                change.names = names.names(for: new, after: news.sent.sharedTasks(on: node))
                 change.services.removeAll { state.publishers[$0.id] != nil }
                 change.files = TaskFiles(of: change.tasks, in: state)
             }
@@ -382,7 +392,7 @@ package struct Dispatch: ~Copyable, Engine {
         let assignment = Assignment(of: node, in: state)
         var names = NameNews(from: state, to: state, renamed: [])
         var all = AssignmentChange(from: Assignment(), to: assignment)
-        all.names = names.names(for: assignment, after: Assignment())
+        all.names = names.names(for: assignment, after: [])
         all.peers = state.peers(after: [:])
         all.isComplete = true
         all.files = TaskFiles(of: all.tasks, in: state)

@@ -88,8 +88,13 @@ struct NameNews {
     }
 
     /// All names of the networks on which a node has its first live task.
-    mutating func names(for new: Assignment, after old: Assignment) -> [NetworkNames] {
-        new.liveNetworks.subtracting(old.liveNetworks).sorted().map { network in
+    mutating func names(for new: Assignment, after old: [Shared<SwarmTask>]) -> [NetworkNames] {
+        var networks = new.liveNetworks
+        for task in old
+        where !networks.isEmpty && task.value.observed >= .assigned && task.value.isLive {
+            networks.subtract(task.value.attachments.map { $0.network })
+        }
+        return networks.sorted().map { network in
             if let known = wholeNetworks[network] { return known }
             var names = NetworkNames(network: network)
             names.isComplete = true

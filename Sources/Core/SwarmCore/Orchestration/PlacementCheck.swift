@@ -16,7 +16,7 @@ struct PlacementCheck: Sendable {
         switch node.value.spec.availability {
         case .drain: return .nodeDrained
         case .pause: return nil
-        case .active: return fits(node.value) ? nil : .misplaced
+        case .active: return constraints.isEmpty || fits(node.value) ? nil : .misplaced
         }
     }
 

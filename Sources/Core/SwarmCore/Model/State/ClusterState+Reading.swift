@@ -112,8 +112,10 @@ extension ClusterState {
         serviceTasks[service]?.tasks.keys(from: Pair(slot, .first)) { $0.first == slot }
             .compactMap { task($0.second) } ?? []
     }
-    package func tasks(on node: NodeID) -> [SwarmTask] {
-        nodeTasks[node]?.tasks.compactMap { task($0.key) } ?? []
+    package func tasks(on node: NodeID) -> [SwarmTask] { sharedTasks(on: node).map { $0.value } }
+    /// The same tasks without copies.
+    func sharedTasks(on node: NodeID) -> [Shared<SwarmTask>] {
+        nodeTasks[node]?.tasks.compactMap { tasks[$0.key] } ?? []
     }
     /// Tasks in `new` and `pending` are indexed; other states need a scan over all tasks.
     package func tasks(observed state: TaskState) -> [SwarmTask] {
