@@ -37,7 +37,7 @@ extension TransferManager {
             running = running ?? (loop, Task { await term(loop) })
             loop.post(input(state))
             // The engines read all services and many tasks, so a larger swarm's states come less often.
-            try? await Task.sleep(for: .milliseconds(min(10 + state.taskCount / 20, 1_000)))
+            try? await Task.sleep(for: .milliseconds(min(10 + state.taskCount / 4, 1_000)))
         }
     }
 
