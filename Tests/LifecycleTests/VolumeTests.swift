@@ -35,7 +35,7 @@ struct VolumeTests {
         ]
     )
     func stories(story: DataStory, expected: [String]) {
-        let worlds = Seeds.of(1...12, atLeast: 3).map { (seed: UInt64) in
+        let worlds = Seeds.of(1...12).map { (seed: UInt64) in
             var plan = world(seed).plan
             (plan.story, plan.faultMilliseconds) = (story, 25_000)
             return SwarmWorld(plan)

@@ -3,6 +3,8 @@ import Harness
 import Testing
 
 /// The scenarios of `make test-stacks` that need no other image than busybox.
+///
+/// Where a scenario has two variants, `make test-stacks` runs the default one and this suite the other.
 @Suite(
     "Scenarios on several nodes",
     Requirement.namespaces,
@@ -44,9 +46,9 @@ struct SwarmScenarioTests {
     @Test("what resolves in a container of Docker's swarm resolves in ours")
     func names() async throws { try await run("names") }
 
-    @Test("a firewall closes the same ports as for Docker", arguments: ["nft", "legacy"])
-    func firewall(iptables: String) async throws {
-        try await run("firewall", environment: ["IPTABLES": iptables])
+    @Test("a firewall closes the same ports as for Docker")
+    func firewall() async throws {
+        try await run("firewall", environment: ["IPTABLES": "legacy"])
     }
 
     @Test("a container that changes its networks has the names that it has in Docker")
@@ -68,12 +70,9 @@ struct SwarmScenarioTests {
     @Test("a volume moves whole, or not at all")
     func volumes() async throws { try await run("volumes") }
 
-    @Test(
-        "three nodes move from Docker's swarm with their secrets and data, and back",
-        arguments: [("current", "worker"), ("system", "manager")]
-    )
-    func moving(dockerd: String, role: String) async throws {
-        try await run("moving", environment: ["DOCKERD": dockerd, "ROLE": role])
+    @Test("three managers move from Docker's swarm with their secrets and data, and back")
+    func moving() async throws {
+        try await run("moving", environment: ["DOCKERD": "system", "ROLE": "manager"])
     }
 
     @Test("the engine's settings hold, and a node with an old nft runs what it can")
@@ -111,9 +110,6 @@ struct SwarmScenarioTests {
 
     @Test("doctor names each planted fault and no other")
     func doctor() async throws { try await run("doctor") }
-
-    @Test("the tutorial's commands work as they are printed")
-    func tutorial() async throws { try await run("tutorial") }
 
     @Test("a stack uses everything that Waggle adds to Docker")
     func beyond() async throws { try await run("beyond") }
