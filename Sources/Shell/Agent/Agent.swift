@@ -30,6 +30,8 @@ package final class Agent: Sendable {
     private static let retryMillisecondsMax = 1_000
     /// Between two questions for the engine's plugins and labels.
     private static let describePeriod = Duration.seconds(15)
+    /// Podman asks the package manager about each of its programs for an answer.
+    private static let podmanDescribePeriod = Duration.seconds(300)
 
     package let pauses = PauseContainers()
     private let host: any TaskHost
@@ -137,8 +139,9 @@ package final class Agent: Sendable {
     }
 
     private func describe(by engine: EngineClient) async {
+        let period = engine.isPodman ? Self.podmanDescribePeriod : Self.describePeriod
         // The sleep only throws when the task is cancelled.
-        while (try? await Task.sleep(for: Self.describePeriod)) != nil {
+        while (try? await Task.sleep(for: period)) != nil {
             // The end of the events tells when the engine is away.
             guard let description = try? await engine.currentDescription(node) else { continue }
             shared.withLock { $0.status.description = description }
