@@ -158,7 +158,10 @@ struct SwarmProxyTests {
                 #expect(try await eventually { try await run(ping).text == "OK" })
             }
             #expect(try await session.container("proxy") == task)
-            let mounts = Folder.text("/proc/\(pid)/mountinfo").split(separator: "\n")
+            // Foundation may stop after the first page of a file in /proc.
+            let mounts = try await run(["cat", "/proc/\(pid)/mountinfo"]).text.split(
+                separator: "\n"
+            )
             #expect(
                 mounts.filter { $0.contains("a\\040socket") }.map { $0.contains(" ro,") } == [true]
             )
