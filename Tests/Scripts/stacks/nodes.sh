@@ -82,10 +82,11 @@ check() {
 
 # The same for a command that succeeds within two minutes.
 eventually() {
-    local end=$((SECONDS + 120))
+    local end=$((SECONDS + 120)) soon=$((SECONDS + 5))
     until "${@:2}" > "$work/output" 2>&1; do
         [ "$SECONDS" -lt "$end" ] || give_up "$1"
-        sleep 0.25
+        # Each look takes processor time from the nodes.
+        if [ "$SECONDS" -lt "$soon" ]; then sleep 0.25; else sleep 1; fi
     done
     echo "ok $SECONDS s: $1"
 }
