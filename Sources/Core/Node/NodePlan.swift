@@ -8,7 +8,7 @@ package struct NodePlan: Hashable, Sendable {
     private let hostLimits: [TaskPortLimit]
     package let mesh: RoutingMesh?
     package let wireGuardPeers: [IPAddress: WireGuardKey]
-    /// Each task's ports behind the published ones.
+    /// Each live task's ports behind the published ones.
     package private(set) var taskPorts: [OverlayID: [NodePort: UInt16]] = [:]
 
     package init(_ assignment: Assignment) {

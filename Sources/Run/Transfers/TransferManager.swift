@@ -37,6 +37,7 @@ extension TransferManager {
             running = running ?? (loop, Task { await term(loop) })
             loop.post(input(state))
             // The engines read all services and many tasks, so a larger swarm's states come less often.
+            // The sleep only throws when the task is cancelled, which also ends the states.
             try? await Task.sleep(for: .milliseconds(min(10 + state.taskCount / 4, 1_000)))
         }
     }

@@ -16,6 +16,7 @@ struct PlacementCheck: Sendable {
         switch node.value.spec.availability {
         case .drain: return .nodeDrained
         case .pause: return nil
+        // Without constraints, this saves a copy of the node for each task.
         case .active: return constraints.isEmpty || fits(node.value) ? nil : .misplaced
         }
     }
