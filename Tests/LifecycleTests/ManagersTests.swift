@@ -1,5 +1,6 @@
 import Base
 import Node
+import Raft
 import Seeds
 import Testing
 
@@ -56,6 +57,39 @@ struct ManagersTests {
             #expect(world.manager(on: place)?.member != nil)
             #expect(world.state.node(id)?.manager?.raftID == seat)
         }
+    }
+
+    @Test(
+        "a node that is demoted and promoted while it is away becomes a manager",
+        arguments: [SwarmFault.cut, .kill]
+    )
+    func promotedAgain(_ fault: SwarmFault) throws {
+        let world = world(1, nodes: 4) { $0.faultMilliseconds = 1 << 40 }
+        world.begin()
+        let place = try #require(world.machines.firstIndex { $0.role == .worker })
+        let id = try #require(world.machines[place].node)
+        func set(_ role: NodeRole, for milliseconds: UInt64) throws {
+            world.submit([try #require(world.state.node(id)).update(role: role)])
+            world.advance(milliseconds: milliseconds)
+        }
+        let stages: [(SwarmMember) -> Bool] = [
+            { $0.raft.membership.members.isEmpty }, { $0.raft.membership.isJoining($0.id) },
+            { $0.raft.membership.isVoter($0.id) },
+        ]
+        for stage in stages {
+            var isReached: Bool { world.managers[place].member.map(stage) ?? false }
+            try set(.manager, for: 0)
+            for _ in 0..<10_000 where !isReached { world.advance(milliseconds: 1) }
+            try #require(isReached)
+            world.strike(fault, place, for: 20_000)
+            try set(.worker, for: 17_000)
+            try #require(world.state.node(id)?.role == .worker)
+            try set(.manager, for: 30_000)
+            let seat = try #require(world.state.node(id)?.manager?.raftID)
+            #expect(world.managers[place].member?.raft.membership.isVoter(seat) == true)
+            try set(.worker, for: 5_000)
+        }
+        world.expectSound()
     }
 
     @Test("no request takes effect twice when a new leader's calendar is hours ahead")

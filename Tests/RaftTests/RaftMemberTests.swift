@@ -367,6 +367,17 @@ struct RaftMemberTests {
         #expect(group[1].raft.membership.incoming == [RaftID(1), RaftID(2)])
     }
 
+    @Test("a learner names its leader only while it hears from it")
+    func silentLeader() {
+        let group = Self.joining()
+        group.loses = { _ in false }
+        for _ in 0..<10 where group[2].raft.leader == nil { Self.pass(group, ticks: 1) }
+        #expect(group[2].raft.leader == RaftID(1) && !group[2].raft.membership.isVoter(RaftID(2)))
+        group.loses = { _ in true }
+        for _ in 0..<20 { group.tick(2) }
+        #expect(group[2].raft.leader == nil)
+    }
+
     @Test("a learner that never answered is removed after a while, if configured")
     func givenUp() {
         let group = Self.joining { $0.learnerPatienceTicks = 300 }

@@ -8,7 +8,10 @@ extension Raft {
             tickAsLeader()
         } else {
             electionElapsed += 1
-            if isPromotable, electionElapsed >= electionTimeout {
+            if electionElapsed < electionTimeout { return }
+            // Also without a campaign: nobody tells a learner that it was removed.
+            if !rules.isPlain { forgetLeader() }
+            if isPromotable {
                 electionElapsed = 0
                 campaignIfPossible(isTransfer: false)
             }
@@ -180,7 +183,7 @@ extension Raft {
         appendOwn([.empty])
     }
 
-    /// Forgets a leader that was reported dead, so that this node may vote for another one.
+    /// Forgets a leader that is silent or dead, so that this node may vote for another one.
     mutating func forgetLeader() {
         if role == .follower, !rules.compatibility.contains(.neverForgets) { leader = nil }
     }
