@@ -244,6 +244,8 @@ package final class DataPlane: Sendable {
             for place in tables.containers.indices where tables.containers[place].id == container {
                 tables.containers[place].namespace = held.path
                 tables.containers[place].hasEnded = true
+                // As in Docker, any program may have its ports at once.
+                tables.containers[place].hostPorts = [:]
             }
         }
     }

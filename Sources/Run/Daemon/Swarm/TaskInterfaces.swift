@@ -206,15 +206,6 @@ final class TaskInterfaces: TaskNetworks {
             let addresses = interfaces.map { IPAddress.v4($0.address.address) }
             NameFiles.remove(addresses, in: process)
         }
-        if standalone[task] != nil, !ports(of: task).isEmpty {
-            // As in Docker, the next container may have its ports at once, also one of the engine.
-            _ = await plane.change { tables in
-                for place in tables.containers.indices
-                where tables.containers[place].id == OverlayID(task) {
-                    tables.containers[place].hostPorts = [:]
-                }
-            }
-        }
         // Its addresses refuse connections for a while, so other nodes keep their way to them.
         _ = await plane.detach(OverlayID(task)) { [self] in
             try? await withdraw(interfaces, of: task)

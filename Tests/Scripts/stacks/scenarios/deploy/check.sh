@@ -75,3 +75,7 @@ timeout 2m nsenter --net=/run/netns/node1 socat TCP-LISTEN:9000 - < /dev/null &>
 holder=$!
 check "a port that a program has fails the deploy" refuses '^a: .*9000' other 'ports: ["9000:80"]'
 kill "$holder"
+check "a task has a port of its node" other 'ports: ["192.0.2.1:9001:80"]'
+check "it is scaled to nothing" docker service scale --detach other_a=0
+eventually "and ends" not prints Running docker service ps --format '{{.CurrentState}}' other_a
+check "its port is free at once" at 1 python3 -c 'import socket; socket.socket().bind(("192.0.2.1", 9001))'
