@@ -69,7 +69,8 @@ struct ManagersTests {
         let place = try #require(world.machines.firstIndex { $0.role == .worker })
         let id = try #require(world.machines[place].node)
         func set(_ role: NodeRole, for milliseconds: UInt64) throws {
-            world.submit([try #require(world.state.node(id)).update(role: role)])
+            let leader = world.managers[try #require(world.leadingPlace)]
+            world.submit([try #require(world.state.node(id)).update(role: role)], through: leader)
             world.advance(milliseconds: milliseconds)
         }
         let stages: [(SwarmMember) -> Bool] = [
