@@ -219,6 +219,25 @@ struct TLSTests {
         }
     }
 
+    @Test("A node that has missed the end of one rotation is accepted during the next one")
+    func twoRotations() throws {
+        let roots = try (0..<3).map { _ in try Issued.authority() }
+        func context(_ rotation: Int) throws -> TLSContext {
+            let (old, new) = (roots[rotation], roots[rotation + 1])
+            let own = try Issued.identity(new)
+            let link = try Certificate(pem: old.crossSign(new.certificate).pem())
+            return try Self.context(
+                old,
+                TLSContext.Identity(own.certificate, key: own.key, chain: [link])
+            )
+        }
+        for (client, server) in [(0, 1), (1, 0)] {
+            var pair = Pair(try context(client), try context(server))
+            let seen = pair.run()
+            #expect(seen.client.isOpen && seen.client.fault == nil && seen.server.fault == nil)
+        }
+    }
+
     @Test("A client with another ALPN protocol is refused")
     func protocols() throws {
         let authority = try Issued.authority()

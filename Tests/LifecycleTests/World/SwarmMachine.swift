@@ -161,7 +161,8 @@ extension NodeIdentity {
     /// Whether TLS between two nodes succeeds.
     func accepts(_ other: NodeIdentity) -> Bool {
         // A node also trusts the new root that has issued its own certificate.
-        issuer == other.issuer || isTrusted(by: other.root) && other.isTrusted(by: root)
+        [other.root, other.issuer].contains(where: isTrusted)
+            && [root, issuer].contains(where: other.isTrusted)
     }
 
     func isTrusted(by root: [UInt8]) -> Bool {
