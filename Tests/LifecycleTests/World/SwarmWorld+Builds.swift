@@ -138,7 +138,11 @@ extension SwarmWorld {
             machine.daemon?.keeper.hold(builds[0], at: now)
             if plan.defect != .unheldBuild { machine.engine.images.held.formUnion(builds) }
         }
-        if name == "api" { return deployAPI(container, after: old, own: own, offer, at: manager) }
+        if image.contains("@"), choice.outcome != .pull(image) { fail("a digest is not pulled") }
+        if name == "api" {
+            if !image.contains("@") { checkAPI(container, after: old, own: own) }
+            return deployAPI(container, after: old, offer, at: manager)
+        }
         check(container, occasion, after: old, own: own, notes: choice.notes.joined())
         (spec.annotations.name, spec.mode, spec.task.runtime, spec.task.placement) = (
             name, .replicated(replicas: 2), .container(container), Placement()
@@ -159,10 +163,23 @@ extension SwarmWorld {
     private func deployAPI(
         _ new: ContainerSpec,
         after old: Service?,
-        own: ManagerImage,
         _ offer: [Command],
         at manager: SwarmManager
     ) {
+        var spec = ServiceSpec()
+        (spec.annotations.name, spec.mode, spec.task.runtime) = (
+            "api", .replicated(replicas: 0), .container(new)
+        )
+        let command: Command =
+            old.map { .updateService($0.id, $0.meta.version, spec) }
+            ?? .createService(ids.next(), spec)
+        submit([command] + offer, through: manager)
+    }
+
+    // MARK: Checks
+
+    /// Checks a deploy while the registry is silent.
+    private func checkAPI(_ new: ContainerSpec, after old: Service?, own: ManagerImage) {
         if let pulled = old?.spec.task.container?.image, pulled.contains("@"), !own.builds.isEmpty,
             !new.image.contains("@") || new.image == pulled,
             let since = extras.builds.pulledAt[pulled]
@@ -176,17 +193,7 @@ extension SwarmWorld {
                 fail("a new build of api is ignored")
             }
         }
-        var spec = ServiceSpec()
-        (spec.annotations.name, spec.mode, spec.task.runtime) = (
-            "api", .replicated(replicas: 0), .container(new)
-        )
-        let command: Command =
-            old.map { .updateService($0.id, $0.meta.version, spec) }
-            ?? .createService(ids.next(), spec)
-        submit([command] + offer, through: manager)
     }
-
-    // MARK: Checks
 
     private func checkMistake(in app: Service, _ state: ClusterState) {
         guard var container = app.spec.task.container else { return }
