@@ -50,8 +50,7 @@ extension ClusterWorld {
                 note(.refused)
             } else {
                 apply(entry)
-                // These nodes have no disks to report.
-                if plan.hasVolumes, let survey = store.state.awaitedSurvey {
+                if plan.hasVolumes, let survey {
                     propose([.changeVolumes(survey)], at: time, .user(nil))
                 }
             }
@@ -69,6 +68,15 @@ extension ClusterWorld {
         } else {
             notify()
         }
+    }
+
+    /// The answer of the nodes that were asked or are back; they have no disks to report.
+    private var survey: VolumeChange? {
+        if let awaited = store.state.awaitedSurvey { return awaited }
+        let silent = store.state.volumes.common.silentNodes
+        var change = VolumeChange(.surveyed)
+        change.silentNodes = silent.filter { store.state.node($0)?.status.state == .down }
+        return change.silentNodes == silent ? nil : change
     }
 
     /// Applies an entry.
