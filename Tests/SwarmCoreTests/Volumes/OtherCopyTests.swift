@@ -1,4 +1,5 @@
 import Base
+import Raft
 import SwarmCore
 import Testing
 
@@ -119,6 +120,25 @@ final class OtherCopyTests {
         try remove(home)
         let back = try join("back", as: "origin", with: disks[home])
         #expect(try runners(db) == [back])
+    }
+
+    @Test("a manager that is restored on the machine with the data needs no command")
+    func restoredThere() throws {
+        let (db, home) = try startDatabase()
+        let manager = cluster.otherNode(than: home)
+        cluster.agents.away = [home]
+        let back = try join("back", as: "origin", with: disks[home])
+        #expect(try runners(db, after: 60) == [back])
+        try remove(home)
+        try #require(cluster.state.volumes["data", back]?.aliveAfter != .zero)
+
+        for log: UInt64 in [7, 8] {
+            try cluster.apply(.setConsensus(ClusterIdentity(high: log, low: log, epoch: 0)))
+        }
+        cluster.agents.away.insert(back)
+        disks[manager] = disks[back]
+        try cluster.apply(.describeNode(manager, #require(cluster.state.node(back)?.description)))
+        #expect(try runners(db, after: 90) == [manager])
     }
 
     @Test("a node that joins again before it counts as down needs no command")

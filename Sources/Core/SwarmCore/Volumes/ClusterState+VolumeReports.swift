@@ -111,6 +111,17 @@ extension ClusterState {
         }
     }
 
+    /// Lets a manager that was restored on another node's machine continue that node's data.
+    ///
+    /// Its id was beside that node, but its machine was not. A node that is alive shows that again.
+    mutating func noteNewHostname(of node: NodeID, _ stamp: Stamp) {
+        guard volumes.common.isRestored else { return }
+        for var record in volumes.allRecords where wasBeside(record, node) {
+            record.aliveAfter = .zero
+            write(record, stamp)
+        }
+    }
+
     /// Notes that the volume of a record is gone.
     private mutating func lose(_ old: VolumeRecord, _ stamp: Stamp) {
         let uses = volumes.uses(of: old.name, on: old.node, limit: 1)

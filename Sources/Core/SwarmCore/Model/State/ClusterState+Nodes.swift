@@ -97,7 +97,9 @@ extension ClusterState {
         let isStatus =
             rulesVersion >= .pins
             && nodes[id]?.value.description?.withoutStatus == description.withoutStatus
+        let hostname = nodes[id]?.value.description?.hostname
         try change(id, stamp, keepsVersion: isStatus) { $0.description = description }
+        if let hostname, hostname != description.hostname { noteNewHostname(of: id, stamp) }
         succeedFormerNode(by: id, stamp)
     }
 
