@@ -141,6 +141,26 @@ final class OtherCopyTests {
         #expect(try runners(db, after: 90) == [manager])
     }
 
+    @Test("no move replaces the data of a replica whose node has just joined again")
+    func moveAfterReturn() throws {
+        let (db, home) = try startDatabase()
+        var spec = try #require(cluster.state.service(db)).spec
+        spec.mode = .replicated(replicas: 2)
+        try cluster.apply(
+            .updateService(db, #require(cluster.state.service(db)).meta.version, spec)
+        )
+        #expect(Set(try runners(db)).count == 2)
+        cluster.agents.away = [home]
+        let back = try join("back", as: "origin", with: disks[home])
+        try survey(seconds: 2)
+        let slot = ServiceSlot(service: spec.annotations.name, slot: 2)
+        let state = cluster.state
+        let rejection = #expect(throws: Rejection.self) {
+            try state.trying(VolumeChange(.begin, slot, node: back, id: 1))
+        }
+        #expect(rejection?.message.contains("has its own data in data on origin") == true)
+    }
+
     @Test("a node that joins again before it counts as down needs no command")
     func quickReturn() throws {
         let (db, home) = try startDatabase()

@@ -96,6 +96,14 @@ extension ClusterState {
         }
     }
 
+    /// The ids that a node's machine may have had before, and that still have records of a volume.
+    func formerIDs(of node: NodeID, with name: String) -> [NodeID] {
+        guard rulesVersion >= .pins else { return [] }
+        return volumes.records(of: name).filter {
+            $0.node != node && $0.hostname == hostname(of: node) && !wasBeside($0, node)
+        }.map(\.node)
+    }
+
     /// Whether a node has been a member while that of a record, with the same hostname, was alive.
     private func wasBeside(_ record: VolumeRecord, _ node: NodeID) -> Bool {
         record.node != node && record.hostname == hostname(of: node) && record.aliveAfter != .zero

@@ -117,9 +117,9 @@ extension ClusterState {
                 return
                     "the volume \(name) on \(record.hostname) \(record.isMissing ? "was removed" : "is outdated"); \(Self.noCopyAdvice)"
             }
-            if let other = volumes.uses(of: name, on: move.target).first(where: {
-                $0.isWriter && active($0) != nil
-            }) {
+            let ids = [move.target] + formerIDs(of: move.target, with: name)
+            let uses = ids.filter { $0 != move.source }.flatMap { volumes.uses(of: name, on: $0) }
+            if let other = uses.first(where: { $0.isWriter && active($0) != nil }) {
                 return
                     "\(self.name(of: other.slot)) has its own data in \(name) on \(hostname(of: move.target)); move that first"
             }
