@@ -9,7 +9,7 @@ extension Raft {
         } else {
             electionElapsed += 1
             if electionElapsed < electionTimeout { return }
-            // Also without a campaign: nobody tells a learner that it was removed.
+            // A learner never campaigns, and the leader sends it nothing after its removal.
             if !rules.isPlain { forgetLeader() }
             if isPromotable {
                 electionElapsed = 0
