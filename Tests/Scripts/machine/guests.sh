@@ -92,8 +92,11 @@ cut_power() {
     local n pid
     for n; do
         pid=$(cat "$work/node$n.pid" 2> /dev/null) || continue
-        if grep -qsa "node$n.qcow2" "/proc/$pid/cmdline"; then kill -KILL "$pid"; fi
-        while grep -qsa "node$n.qcow2" "/proc/$pid/cmdline"; do sleep 0.2; done
+        if grep -qsa "node$n.qcow2" "/proc/$pid/cmdline"; then
+            kill -KILL "$pid"
+            # The disk stays locked until the last thread has ended.
+            while grep -qs '^State:.[^Z]' "/proc/$pid"/task/*/status; do sleep 0.2; done
+        fi
         rm -f "$work/node$n.pid"
     done
 }
