@@ -60,6 +60,7 @@ final class Etcd {
     private static func buildLoad(_ folder: String) -> String? {
         let root = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
             .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
+            .deletingLastPathComponent()
         let built = "\(folder)/etcd-load"
         let words = ["build", "-o", built, "."]
         let environment = [
