@@ -72,7 +72,8 @@ extension SwarmTask {
         out.add("Timestamp", .time(nanoseconds: time.nanoseconds))
         out.add("State", .string(Names.taskState.name(observed)))
         out.add(ifAny: "Message", status.message)
-        out.add(ifAny: "Err", problem)
+        // A client of this API can read the task's variables anyway, so nothing is hidden.
+        out.add(ifAny: "Err", status.error == "" ? problem : status.error)
         if let container = status.container {
             out.add(
                 "ContainerStatus",

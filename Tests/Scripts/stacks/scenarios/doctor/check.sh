@@ -86,6 +86,16 @@ eventually "the log has a failed task" grep -E 'task failed.*broken\.1.*non-zero
 check "and a new service" grep 'service created.*service=stuck' "$work/1/log"
 check "they are removed" docker service rm apart stuck broken
 
+# Errors of tasks
+failing=(docker service create -d --restart-condition none -e DATA=/srv/missing-data)
+check "a service mounts a missing folder" "${failing[@]}" --name lost --mount type=bind,src=/srv/missing-data,dst=/data "${server[@]}"
+check "another's health check fails" "${failing[@]}" --name sick --health-cmd curl --health-interval 200ms --health-retries 1 "${server[@]}"
+eventually "service ps has the whole error" prints 'does not exist: /srv/missing-data' docker service ps --no-trunc lost
+eventually "and the check's last line" prints 'unhealthy container: .*curl: not found' docker service ps --no-trunc sick
+eventually "the log has both failures" prints '^2$' grep -cE 'task failed.*(lost|sick)\.1' "$work/1/log"
+check "but neither text" not grep -E 'missing-data|curl: not found' "$work"/?/log
+check "they are removed" docker service rm lost sick
+
 # Faults
 plant 2 input 'udp dport 4789 drop'
 fault "4789 is closed in one direction" node2:vxlan
