@@ -185,6 +185,52 @@ struct DiagnosisTests {
         }
     }
 
+    @Test("a published port that the node's own rules can close is a note")
+    func filteredPort() {
+        var swarm = Swarm()
+        swarm[0, 1].publishedPort = .silent
+        swarm.machine.portFilters = ["DOCKER-USER"]
+        #expect(swarm.lines == [] && swarm.diagnosis.needsConfirmation)
+        #expect(swarm.diagnosis.notes.map(\.text).joined().contains("80/tcp is closed to n0"))
+        swarm.machine.portFilters = nil
+        skips("cannot be read") { $0 = swarm }
+    }
+
+    @Test(
+        "only the administrator's rules count as filters of published ports",
+        arguments: [
+            ("-A DOCKER-USER -j ufw-deny\n-A ufw-deny -j DROP", false, ["DOCKER-USER"]),
+            ("-A FORWARD -p tcp -j DROP", false, ["FORWARD"]),
+            ("-A PREROUTING -p tcp --dport 80 -j DROP", false, ["PREROUTING"]),
+            (":INPUT DROP [0:0]", true, ["INPUT"]),
+            (":INPUT DROP [0:0]\n:FORWARD DROP [0:0]", false, []),
+            ("-A DOCKER-USER -j DROP", true, []),
+            ("-A FORWARD -o waggle_gwbridge -j ACCEPT\n-A FORWARD -j DROP", false, []),
+            ("-A FORWARD -j DOCKER\n-A DOCKER -j DROP\n-A FORWARD -i b -o b -j DROP", false, []),
+            ("-A PREROUTING -d 172.17.0.2/32 ! -i docker0 -j DROP", false, []),
+        ]
+    )
+    func portFilters(rules: String, isV6: Bool, expected: [String]) {
+        #expect(PortFilters.all(inSaved: "*filter\n\(rules)\nCOMMIT\n", isV6: isV6) == expected)
+    }
+
+    @Test(
+        "the fix for forwarding follows the administrator's rules, and accepts only replies",
+        arguments: [
+            ("policy drop;", "nft add rule inet a f oifname waggle_gwbridge ct state established"),
+            ("\ncounter packets 1 bytes 60 drop # handle 7", "rule inet a f handle 7 iifname"),
+            ("\nct state new drop # handle 7", "that drops them from the chain inet a f"),
+        ]
+    )
+    func forwardingFix(rules: String, fix: String) {
+        let ruleset = "table inet a {\n\tchain f {\ntype filter hook forward priority 0; \(rules)"
+        finds(fix) { swarm in
+            for other in [0, 2] { swarm[1, other].forwardedPort = .silent }
+            swarm.machine.chains = FirewallChain.all(inRuleset: ruleset, isV6: false)
+            swarm.machine.portFilters = PortFilters.all(inRuleset: ruleset, isV6: false)
+        }
+    }
+
     @Test("broken paths")
     func paths() {
         probes("on n0: ip link set dev eth0 mtu 1300; on n1: ip link set dev eth1 mtu 1300") {

@@ -168,8 +168,11 @@ package enum Views {
             let words = ["node", "what", "why"].map { Table.cell(check[$0]) }
             return "\(words[0]): could not check \(words[1]): \(words[2]).".printable()
         }
+        let notes = (document["notes"]?.arrayValue ?? []).map { note in
+            "\(Table.cell(note["node"])): note: \(Table.cell(note["note"])).".printable()
+        }
         let verdict = "No faults on \(place)\(unchecked.isEmpty ? "" : ", as far as checked")."
-        return ((lines.isEmpty ? [verdict] : lines) + unchecked).joined(separator: "\n")
+        return ((lines.isEmpty ? [verdict] : lines) + notes + unchecked).joined(separator: "\n")
     }
 
     static func table(

@@ -142,8 +142,8 @@ extension Diagnosis {
             let (senders, machine) = (
                 all.filter { $0.to == place }.map(\.from), nodes[place].machine
             )
-            // The packets of a published port are forwarded, and pass no input chain.
-            let local = check == .mesh ? machine.forwarding : machine.opening(port, transport)
+            // A published port is only a fault if no rule of its node can close it.
+            let local = check == .mesh ? nil : machine.opening(port, transport)
             let steps =
                 (local.map { [$0] } ?? []) + commands(on: senders) { $0.sending(port, transport) }
             let fix = steps.isEmpty ? "" : steps.joined(separator: "; ") + ", and "
@@ -254,7 +254,7 @@ extension Diagnosis {
                 .forwarding,
                 "the firewall drops the forwarded packets of containers",
                 fix: nodes[place].machine.forwarding
-                    ?? "remove the rule that drops them from the chains FORWARD or DOCKER-USER"
+                    ?? "remove the rule that drops them from the chain \(nodes[place].machine.filterNames)"
             )
         }
         let silent = pairs { $0.publishedPort == .silent }
@@ -268,7 +268,21 @@ extension Diagnosis {
                 skip(place, .mesh, "its published ports", why: "their tasks cannot be reached now")
                 continue
             }
-            addClosed(.mesh, Int(port), "tcp", silent.filter { $0.to == place })
+            addSilent(publishedPort: Int(port), of: place, silent.filter { $0.to == place })
         }
+    }
+
+    /// An administrator may close a published port on purpose, so no fix undoes a node's rules.
+    private mutating func addSilent(publishedPort port: Int, of index: Int, _ probes: [Pair]) {
+        let node = nodes[index]
+        let subject = "the published port \(port)/tcp is closed to \(names(probes.map(\.from)))"
+        guard let filters = node.machine.portFilters else {
+            let why = "its firewall rules cannot be read, or it runs an older Waggle"
+            return skip(index, .mesh, "why \(subject)", why: why)
+        }
+        if filters.isEmpty { return addClosed(.mesh, port, "tcp", probes) }
+        let advice = "if that is not intended, allow it in the chain \(node.machine.filterNames)"
+        notes.append(DoctorNote(node: node.name, check: .mesh, text: "\(subject); \(advice)"))
+        needsConfirmation = true
     }
 }

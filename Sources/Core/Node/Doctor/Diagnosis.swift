@@ -14,6 +14,7 @@ package struct Diagnosis: Sendable {
     /// The place of the node that has asked.
     let own: Int
     package internal(set) var findings: [Finding] = []
+    package internal(set) var notes: [DoctorNote] = []
     package internal(set) var skipped: [SkippedCheck] = []
     /// Whether a finding rests on lost packets, so that the probes should be repeated.
     package internal(set) var needsConfirmation = false

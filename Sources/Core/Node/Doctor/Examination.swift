@@ -23,6 +23,13 @@ package struct Finding: Hashable, Sendable, Codable {
     }
 }
 
+/// Something that `waggle doctor` mentions, but that may be intended and is no fault.
+package struct DoctorNote: Hashable, Sendable {
+    package let node: String
+    package let check: Finding.Check
+    package let text: String
+}
+
 /// Something that `waggle doctor` could not check.
 package struct SkippedCheck: Hashable, Sendable {
     package let node: String

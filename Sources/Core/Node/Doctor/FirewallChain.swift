@@ -7,7 +7,10 @@ package struct FirewallChain: Hashable, Sendable, Codable {
     }
 
     /// The rules of one table's chains, each as its words.
-    private typealias Table = [Substring: [[Substring]]]
+    typealias Table = [Substring: [[Substring]]]
+
+    /// A chain of nftables with a hook; its name includes the family and the table.
+    typealias BaseChain = (name: String, hook: Hook, rules: [[Substring]])
 
     private static let verdicts: Set<Substring> = ["drop", "reject", "DROP", "REJECT"]
 
@@ -16,6 +19,8 @@ package struct FirewallChain: Hashable, Sendable, Codable {
     let insertion: String
     /// Whether its policy drops all that no rule accepts.
     let dropsByDefault: Bool
+    /// The handle of its first rule that drops every packet; nil from an older node too.
+    var finalDrop: Int?
 
     var isOfNftables: Bool { insertion.hasPrefix("nft ") }
 
@@ -27,13 +32,41 @@ package struct FirewallChain: Hashable, Sendable, Codable {
                 : " -p \(transport) --dport \(port) -j ACCEPT")
     }
 
-    /// Reads the output of `nft list ruleset`, except for the tables that have their own commands.
+    /// The commands that let containers connect to other hosts, if the chain drops that by default.
+    ///
+    /// Their rules follow the administrator's, which still hold, and open no published port.
+    var acceptingContainers: [String] {
+        guard hook == .forward, dropsByDefault || finalDrop != nil else { return [] }
+        let command =
+            finalDrop.map { "\(insertion) handle \($0)" }
+            ?? "nft add" + insertion.dropFirst("nft insert".count)
+        return [
+            "\(command) iifname waggle_gwbridge accept",
+            "\(command) oifname waggle_gwbridge ct state established,related accept",
+        ]
+    }
+
+    /// Reads `nft --handle list ruleset`, except for the tables that have their own commands.
     package static func all(inRuleset text: String, isV6: Bool) -> [FirewallChain] {
-        ("\n" + text).split(separator: "\ntable ").flatMap { text -> [FirewallChain] in
+        dropping(inRuleset: text, isV6: isV6).compactMap { name, hook, rules in
+            guard !name.hasPrefix("inet firewalld "),
+                hook != .forward || !rules.joined().contains("\"waggle_gwbridge\"")
+            else { return nil }
+            return FirewallChain(
+                hook: hook,
+                insertion: "nft insert rule \(name)",
+                dropsByDefault: rules.contains { $0.first == "type" && $0.contains("drop") },
+                finalDrop: rules.first(where: dropsAll)?.last.flatMap { Int($0) }
+            )
+        }
+    }
+
+    /// The chains that can drop packets, except for those of Waggle, dockerd and iptables.
+    static func dropping(inRuleset text: String, isV6: Bool) -> [BaseChain] {
+        ("\n" + text).split(separator: "\ntable ").flatMap { text -> [BaseChain] in
             let name = words(text.prefix { $0 != "{" })
             guard name.count == 2, ["inet", isV6 ? "ip6" : "ip"].contains(name[0]),
-                isPlain(name[1]),
-                !name[1].hasPrefix("waggle"), !name[1].hasPrefix("docker"), name[1] != "firewalld"
+                isPlain(name[1]), !name[1].hasPrefix("waggle"), !name[1].hasPrefix("docker")
             else { return [] }
             let chains = text.split(separator: "\tchain ").dropFirst().map { chain in
                 (chain.prefix { $0 != " " }, chain.split(separator: "\n").dropFirst().map(words))
@@ -44,16 +77,17 @@ package struct FirewallChain: Hashable, Sendable, Codable {
                     let hook = Hook(rawValue: String(head[3])), isPlain(chain),
                     // iptables cannot read its tables any more once nft has changed them.
                     name[0] == "inet" || chain != hook.rawValue.uppercased(),
-                    hook != .forward || !rules.joined().contains("\"waggle_gwbridge\""),
                     canDrop(chain, in: table)
                 else { return nil }
-                return FirewallChain(
-                    hook: hook,
-                    insertion: "nft insert rule \(name[0]) \(name[1]) \(chain)",
-                    dropsByDefault: head.contains("drop")
-                )
+                return ("\(name[0]) \(name[1]) \(chain)", hook, rules)
             }
         }
+    }
+
+    /// Whether a rule of nftables drops without a condition.
+    private static func dropsAll(_ rule: [Substring]) -> Bool {
+        let first = rule.first { !["counter", "packets", "bytes"].contains($0) && Int($0) == nil }
+        return ["drop", "reject", "log"].contains(first) && rule.contains(where: verdicts.contains)
     }
 
     /// Reads the output of `iptables -S`, except for what ufw manages.
@@ -78,7 +112,7 @@ package struct FirewallChain: Hashable, Sendable, Codable {
         }
     }
 
-    private static func canDrop(_ chain: Substring, in table: Table) -> Bool {
+    static func canDrop(_ chain: Substring, in table: Table) -> Bool {
         var (rest, waiting) = (table, [chain])
         while let next = waiting.popLast() {
             for rule in rest.removeValue(forKey: next) ?? [] {
@@ -93,7 +127,7 @@ package struct FirewallChain: Hashable, Sendable, Codable {
         return false
     }
 
-    private static func words(_ line: Substring) -> [Substring] {
+    static func words(_ line: Substring) -> [Substring] {
         line.split { " \t;,".contains($0) }
     }
 

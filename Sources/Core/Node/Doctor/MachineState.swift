@@ -51,6 +51,8 @@ package struct MachineState: Hashable, Sendable, Codable {
     package var isEngineBusy: Bool?
     package var firewall = Firewall.nftables
     package var chains: [FirewallChain]?
+    /// The chains that can close a published port; nil if that is unknown, as from an older node.
+    package var portFilters: [String]? = []
     /// Unused; older managers need the key.
     private var droppingChains: [String] = []
     /// The interface with the data path address.
@@ -153,9 +155,7 @@ package struct MachineState: Hashable, Sendable, Codable {
                 )
             )
         }
-        guard !isForwardingProbed, chains(at: [.forward]).contains(where: \.dropsByDefault),
-            let forwarding
-        else { return all }
+        guard !isForwardingProbed, let forwarding else { return all }
         let why = "that needs a second node; if containers reach nothing outside: \(forwarding)"
         return all + [
             SkippedCheck(
@@ -171,13 +171,13 @@ package struct MachineState: Hashable, Sendable, Codable {
         (chains ?? []).filter { hooks.contains($0.hook) }
     }
 
-    /// The command that lets the packets of containers pass; nil if no chain is known that drops them.
-    var forwarding: String? {
-        Self.line(
-            chains(at: [.forward]).flatMap { chain in
-                ["iifname", "oifname"].map { "\(chain.insertion) \($0) waggle_gwbridge accept" }
-            }
-        )
+    /// The command that lets containers connect to other hosts; nil if no chain drops by default.
+    var forwarding: String? { Self.line((chains ?? []).flatMap(\.acceptingContainers)) }
+
+    /// Where to look for a rule that drops the packets of containers.
+    var filterNames: String {
+        let names = portFilters ?? []
+        return (names.isEmpty ? ["FORWARD", "DOCKER-USER"] : names).joined(separator: " or ")
     }
 
     /// The command that opens a port; nil if nothing on the machine can drop its packets.

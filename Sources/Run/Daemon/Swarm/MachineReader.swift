@@ -18,7 +18,8 @@ enum MachineReader {
             } ?? []
         let own = (try? NetworkInterfaces.addresses())?.first { $0.address == address }
         if let name = own?.interface, FirewallChain.isPlain(name[...]) { machine.interface = name }
-        let rules = output("nft --terse list ruleset") ?? ""
+        let ruleset = output("nft --terse --handle list ruleset")
+        let rules = ruleset ?? ""
         if rules.contains("table inet firewalld") {
             machine.firewall = .firewalld
         } else if text("/etc/ufw/ufw.conf").contains("\nENABLED=yes") {
@@ -29,6 +30,7 @@ enum MachineReader {
             isV6: address?.isV6 == true,
             hasUFW: machine.firewall == .ufw
         )
+        machine.portFilters = portFilters(in: ruleset, isV6: address?.isV6 == true)
         for directory in directories {
             guard let space = try? DiskSpace(of: directory),
                 !machine.disks.contains(where: { $0.limit == space.total })
@@ -56,14 +58,27 @@ enum MachineReader {
     }
 
     private static func chains(in rules: String, isV6: Bool, hasUFW: Bool) -> [FirewallChain] {
+        FirewallChain.all(inRuleset: rules, isV6: isV6)
+            + iptablesPrograms(isV6: isV6).flatMap {
+                FirewallChain.all(inListing: output("\($0) -S") ?? "", of: $0, hasUFW: hasUFW)
+            }
+    }
+
+    /// Nil if none were found, and some rules could not be read.
+    private static func portFilters(in rules: String?, isV6: Bool) -> [String]? {
+        let saved = iptablesPrograms(isV6: isV6).map { output("\($0)-save") }
+        let names =
+            PortFilters.all(inRuleset: rules ?? "", isV6: isV6)
+            + saved.flatMap { PortFilters.all(inSaved: $0 ?? "", isV6: isV6) }
+        if names.isEmpty, rules == nil || saved.contains(nil) { return nil }
+        return Array(Set(names).sorted().prefix(5))
+    }
+
+    private static func iptablesPrograms(isV6: Bool) -> [String] {
         let family = isV6 ? "ip6" : "ip"
         // Listing the legacy table would create it.
         let hasLegacy = text("/proc/net/\(family)_tables_names").contains("filter")
-        let programs = ["\(family)tables"] + (hasLegacy ? ["\(family)tables-legacy"] : [])
-        return FirewallChain.all(inRuleset: rules, isV6: isV6)
-            + programs.flatMap {
-                FirewallChain.all(inListing: output("\($0) -S") ?? "", of: $0, hasUFW: hasUFW)
-            }
+        return ["\(family)tables"] + (hasLegacy ? ["\(family)tables-legacy"] : [])
     }
 
     private static func usage(_ limit: String, used: UInt64?) -> MachineState.Usage? {

@@ -92,8 +92,15 @@ package struct SwarmDoctor: Sendable {
                 "what": .string(check.what), "why": .string(check.why),
             ]
         }
+        let notes = diagnosis.notes.map { note -> JSONValue in
+            [
+                "node": .string(note.node), "check": .string(note.check.rawValue),
+                "note": .string(note.text),
+            ]
+        }
         return [
             "nodes": .strings(names), "findings": .array(findings), "unchecked": .array(skipped),
+            "notes": .array(notes),
         ]
     }
 

@@ -136,12 +136,26 @@ ip link set port2 mtu 1300
 fault "the path's MTU is 1300" node1:mtu
 check "it is measured" says 'above 1300 bytes'
 repair
-plant 2 forward 'policy drop'
-fault "forwarded packets are dropped" node2:forwarding
-repair_rule 2
+task_resolves() { docker exec "$(on 2 ps -f name=web --format '{{.Names}}')" busybox timeout 2 busybox nslookup -type=a www.example.net 192.0.2.254; }
+check "a task reaches the upstream" task_resolves
+for rules in 'policy drop; ip daddr 192.0.2.254 udp dport 53 drop' 'ip daddr 192.0.2.254 udp dport 53 drop; counter drop'; do
+    plant 2 forward "$rules"
+    fault "forwarded packets are dropped" node2:forwarding
+    repair
+    check "it has opened no published port" not get -m 1 http://192.0.2.2:8080/hostname
+    check "nor a destination that the chain closes" not task_resolves
+    at 2 nft delete table inet planted
+done
 plant 2 forward 'iif eth0 meta l4proto tcp ct original proto-dst 8080 drop'
-fault "a published port is closed" node2:mesh
-repair_rule 2
+fault "a published port that the node closes is no fault"
+check "but a note" says '"notes": ?.{1,3}"node": ?"node2".*8080/tcp is closed to node1.*inet planted forward'
+at 2 nft delete table inet planted
+at 1 iptables -I DOCKER-USER -i eth0 -m conntrack --ctstate NEW -j DROP
+check "also with iptables" prints '^node1: note: .*8080/tcp.* chain DOCKER-USER\.$' waggle_on 1 doctor
+at 1 iptables -D DOCKER-USER 1
+nft 'table netdev between { chain c { type filter hook ingress device port2 priority 0; tcp dport 8080 drop; }; }'
+fault "the network drops the packets to a published port" node1:mesh
+nft delete table netdev between
 plant 2 output 'ip daddr 192.0.2.254 udp dport 53 drop'
 fault "the upstream is dead" node2:upstreams
 at 2 nft delete table inet planted
