@@ -13,8 +13,8 @@ COPY Sources Sources
 COPY Tests Tests
 # For `waggle --version`.
 ARG WAGGLE_COMMIT
-RUN swift build -c release --static-swift-stdlib --product waggle \
-    && install -D --strip "$(swift build -c release --show-bin-path)/waggle" /out/usr/bin/waggle
+RUN swift build --build-system native -c release --static-swift-stdlib --product waggle \
+    && install -D --strip "$(swift build --build-system native -c release --show-bin-path)/waggle" /out/usr/bin/waggle
 
 FROM ${RUNTIME}
 # ip and nft connect containers and make the port redirect in their namespaces.

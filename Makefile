@@ -3,8 +3,9 @@
 .DEFAULT_GOAL := help
 SHELL := /bin/bash
 CONFIGURATION := .ci/swift-format.json
-RELEASE := .build/release/waggle
-TESTS := .build-debug/debug/wagglePackageTests.xctest --testing-library swift-testing
+PRODUCTS = $(shell .ci/build release --show-bin-path)
+RELEASE = $(PRODUCTS)/waggle
+TESTS = "$(shell .ci/build debug --show-bin-path)/wagglePackageTests.xctest" --testing-library swift-testing
 
 # The architecture of `make deb` and `make dist`; an amd64 machine can also build for arm64.
 NATIVE := $(shell dpkg --print-architecture 2> /dev/null)
@@ -68,13 +69,10 @@ build: dependencies ## build the release executable
 deb: dependencies ## build a Debian package, .build-deb/waggle_VERSION_ARCH.deb; ARCH=arm64 cross-builds, as root
 	@.ci/install deb
 ifeq ($(ARCH),$(NATIVE))
-	@.ci/executable release
-	@.ci/deb/build .build .build-deb
+	@waggle=$$(.ci/executable release) && .ci/deb/build .build .build-deb "$$waggle"
 else ifeq ($(NATIVE) $(ARCH),amd64 arm64)
 	@.ci/install cross
-	@.ci/cross/build
-	@.ci/portable .build-arm64/release/waggle
-	@.ci/deb/build .build-arm64 .build-deb
+	@waggle=$$(.ci/cross/build) && .ci/portable "$$waggle" && .ci/deb/build .build-arm64 .build-deb "$$waggle"
 else
 	@echo "waggle: this machine cannot build for '$(ARCH)'; leave ARCH out, or use ARCH=arm64 on amd64" >&2; exit 2
 endif
@@ -159,11 +157,11 @@ fuzz: dependencies ## run every fuzz target for SECONDS_PER_TARGET seconds
 
 asan: dependencies ## run the tests under the address sanitizer
 	WAGGLE_SUITE="unit quick full $$WAGGLE_WITH" LSAN_OPTIONS=suppressions="$(CURDIR)/.ci/lsan-suppressions" \
-		swift test --disable-xctest --no-parallel --sanitize=address --scratch-path .build-asan --filter '$(FILTER)'
+		swift test --build-system native --disable-xctest --no-parallel --sanitize=address --scratch-path .build-asan --filter '$(FILTER)'
 
 tsan: dependencies ## run the tests under the thread sanitizer
 	WAGGLE_SUITE="unit quick full $$WAGGLE_WITH" TSAN_OPTIONS=suppressions="$(CURDIR)/.ci/tsan-suppressions" \
-		swift test --disable-xctest --no-parallel --sanitize=thread --scratch-path .build-tsan \
+		swift test --build-system native --disable-xctest --no-parallel --sanitize=thread --scratch-path .build-tsan \
 		$(WITHOUT_VERIFIER) --filter '$(FILTER)'
 
 ##@ Measure
@@ -173,26 +171,26 @@ bench: build ## measure Waggle beside the programs it replaces; FILTER chooses b
 
 soak: build ## send a daemon as many queries as QUESTIONS; report the replies and its memory
 	WAGGLE_WITH=release WAGGLE_SUITE=Release .ci/build debug --build-tests
-	WAGGLE_BIN="$(CURDIR)/$(RELEASE)" WAGGLE_SOAK_QUESTIONS=$(QUESTIONS) nice -n 19 \
+	WAGGLE_BIN="$(RELEASE)" WAGGLE_SOAK_QUESTIONS=$(QUESTIONS) nice -n 19 \
 		$(TESTS) --filter '^ReleaseTests\.SoakTests'
 
 cluster-soak: build ## kill three managers in processes of their own CYCLES times while clients write; report what was lost
 	WAGGLE_WITH=peers .ci/build release --product KeyValueService
 	WAGGLE_WITH=peers WAGGLE_SUITE=Cluster .ci/build debug --product wagglePackageTests
-	WAGGLE_KEY_VALUE_BIN="$(CURDIR)/.build/release/KeyValueService" WAGGLE_CLUSTER_CYCLES=$(CYCLES) nice -n 10 \
+	WAGGLE_KEY_VALUE_BIN="$(PRODUCTS)/KeyValueService" WAGGLE_CLUSTER_CYCLES=$(CYCLES) nice -n 10 \
 		$(TESTS) --filter '^ClusterTests\.KillTests'
 
 managers-soak: build ## kill whole daemons that manage a swarm KILLS times while users change it; as root
-	@nice -n 10 fixtures/docker/soak.py "$(CURDIR)/$(RELEASE)" $(KILLS)
+	@nice -n 10 fixtures/docker/soak.py "$(RELEASE)" $(KILLS)
 
 scale: build ## serve SANDBOXES in as many namespaces from one daemon; report what that costs
-	@/usr/bin/python3 fixtures/node/scale.py "$(CURDIR)/$(RELEASE)" $(SANDBOXES) 30
+	@/usr/bin/python3 fixtures/node/scale.py "$(RELEASE)" $(SANDBOXES) 30
 
 ring: build ## start DAEMONS nodes as one gossip cluster in a namespace; report what they cost idle
-	@/usr/bin/python3 fixtures/node/ring.py "$(CURDIR)/$(RELEASE)" $(DAEMONS) 60
+	@/usr/bin/python3 fixtures/node/ring.py "$(RELEASE)" $(DAEMONS) 60
 
 simulate: build ## compare gossip protocols in virtual time; PART=gossip or tables, CELLS=432
-	@WAGGLE_BIN="$(CURDIR)/$(RELEASE)" CELLS=$(CELLS) PART=$(PART) .ci/simulate
+	@WAGGLE_BIN="$(RELEASE)" CELLS=$(CELLS) PART=$(PART) .ci/simulate
 
 ##@ Style
 

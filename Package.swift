@@ -4,14 +4,9 @@ import PackageDescription
 // The rooms of docs/internals/architecture.md. A target's folder says what it may touch; each room has one
 // helper below, so that a new target is one line and cannot forget a setting.
 
-// Swift 6.2 wants the marker `unsafe` in other places than 6.3.
-#if compiler(>=6.3)
-    let warnings = WarningLevel.error
-#else
-    let warnings = WarningLevel.warning
-#endif
-
-/// Settings every target has: Swift 6 mode, strict memory safety, warnings are errors.
+/// Settings every target has: Swift 6 mode and strict memory safety.
+///
+/// Warnings are no errors, since each compiler has others; `.ci/run` finds them in its build's output.
 let house: [SwiftSetting] = [
     .strictMemorySafety(),
     .enableUpcomingFeature("ExistentialAny"),
@@ -20,8 +15,6 @@ let house: [SwiftSetting] = [
     .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
     .enableUpcomingFeature("InferIsolatedConformances"),
     .enableUpcomingFeature("ImmutableWeakCaptures"),
-    .treatAllWarnings(as: warnings),
-    .treatWarning("DeprecatedDeclaration", as: .warning),
 ]
 
 /// `Span`-returning views need `@_lifetime`, which is still behind a flag; Swift 6.2 also for `inout` spans.
