@@ -47,9 +47,10 @@ let extras = words(of: "WAGGLE_WITH").union(suites)
 let computing: [SwiftSetting] =
     extras.contains("optimised") ? [.unsafeFlags(["-O", "-assert-config", "Debug"])] : []
 
-/// The modules of Core and Wire that no simulator runs; their tests are quick without optimisation.
+/// The modules of Core and Wire in which simulators spend less time than optimising them takes.
 let unsimulated: Set = [
-    "ComposeWire", "DNSWire", "DockerWire", "JSONWire", "Names", "Overlay", "SwarmKitWire",
+    "ClusterWire", "ComposeWire", "DNSWire", "DockerWire", "JSONWire", "Names", "Overlay",
+    "SwarmKitWire",
 ]
 
 /// The page beside a module's code, which is no resource.

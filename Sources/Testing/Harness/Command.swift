@@ -111,9 +111,9 @@ package final class Background: Sendable {
     /// running until both have ended.
     private static let starting = Mutex(())
 
-    /// Sanitizer options for the program: those of the test process.
+    /// Options of sanitizers and of Go for the program: those of the test process.
     private static let sanitizerOptions = ProcessInfo.processInfo.environment
-        .filter { ["ASAN_OPTIONS", "LSAN_OPTIONS", "TSAN_OPTIONS"].contains($0.key) }
+        .filter { ["ASAN_OPTIONS", "LSAN_OPTIONS", "TSAN_OPTIONS", "GOGC"].contains($0.key) }
 
     private static func file(_ path: String) throws -> FileHandle {
         guard FileManager.default.createFile(atPath: path, contents: nil),
