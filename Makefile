@@ -36,14 +36,10 @@ KILLS ?= 2000
 # The daemons of a gossip cluster on one machine.
 DAEMONS ?= 50
 
-# The commit whose managers an upgrade begins with.
-FROM ?= e2a16454
+# The commit whose managers an upgrade begins with; by default each supported release in turn.
+FROM ?=
 
-# How long `make test-churn` plants faults, and its seed; a new one by default.
-MINUTES ?= 20
-SEED ?=
-
-# The scenarios of `make test-machine`; all by default.
+# The scenarios of `make test-stacks` and `make test-machine`; all by default.
 SCENARIOS ?=
 
 # What is simulated: gossip, tables or all.
@@ -52,14 +48,11 @@ PART ?= all
 # Cells of Lifeguard's grid that a simulation holds the rules against; the whole grid has 432.
 CELLS ?= 24
 
-# Seeds after which a mistake made on purpose counts as not noticed.
-SEEDS ?= 2000
-
 # With the thread sanitizer Swift 6.3.1 makes of swift-collections' BasicContainers what its own check of the
 # intermediate code refuses. What comes of it runs.
 WITHOUT_VERIFIER := -Xswiftc -Xfrontend -Xswiftc -disable-llvm-verify
 
-.PHONY: help run demo deb dist test test-all check-release test-peers test-release test-machine test-image test-stacks test-upgrade test-churn steady bench soak cluster-soak managers-soak scale ring simulate mutations fuzz asan tsan format lint build dependencies install clean
+.PHONY: help run demo deb dist test test-all check-release pending test-peers test-release test-machine test-image test-stacks test-upgrade test-churn steady bench soak cluster-soak managers-soak scale ring simulate mutations fuzz asan tsan format lint build dependencies install clean
 
 ##@ Build and run
 
@@ -107,50 +100,38 @@ test: dependencies ## build and run the quick tests; SUITE=Overlay builds and ru
 test-all: dependencies ## the quick tests, the simulators and the suites with sockets, with all seeds
 	@.ci/tests all
 
-check-release: ## what a release needs beyond .ci/run: all seeds, the package, fuzzing, mutations, stacks, upgrade, churn, the image, arm64; as root
-	@WAGGLE_STRICT=1 $(MAKE) --no-print-directory --keep-going --jobs 1 SECONDS_PER_TARGET=10 \
-		test-all test-release fuzz mutations test-stacks test-upgrade test-churn test-image
-	@$(MAKE) --no-print-directory dist ARCH=arm64
+check-release: dependencies ## what a release needs beyond .ci/run and the guests; it goes on where it has stopped; as root
+	@.ci/tests proof
 
-test-peers: ## tests with real processes, and with serf, memberlist, dockerd, podman and other resolvers
+pending: ## list the checks of check-release and test-machine that have not passed on these sources
+	@.ci/tests pending
+
+test-peers: dependencies ## tests with real processes, and with serf, memberlist, dockerd, podman and other resolvers
 	@.ci/tests peers
 
-test-release: ## tests of the optimised executable and its package: counts, floods, scale
-	@.ci/install release
+test-release: dependencies ## tests of the optimised executable and its package: counts, floods, scale
 	@.ci/tests release
 
-test-machine: dist ## install the package and the archive on Debian 13 guests and run SCENARIOS there; as root
-	@.ci/install machine
-	@.ci/tools machine
-	$(if $(filter arm64,$(or $(SCENARIOS),arm64)),@$(MAKE) --no-print-directory dist ARCH=arm64)
-	@Tests/Scripts/machine/run .build-dist/waggle_*_amd64.deb $(SCENARIOS)
-	$(if $(SCENARIOS),,@.ci/install peers && Tests/Scripts/stacks/run $(RELEASE) user-namespace)
+test-machine: dependencies ## install the package and the archive on Debian 13 guests and run SCENARIOS there; as root
+	@.ci/tests machine $(SCENARIOS)
 
-test-image: ## build the Dockerfile on locally made base images, and run two daemons from it; as root
-	@.ci/install image
-	@.ci/tools
-	@Tests/Scripts/image
+test-image: dependencies ## build the Dockerfile on locally made base images, and run two daemons from it; as root
+	@.ci/tests image
 
-test-stacks: build ## run Traefik, nginx, etcd, dnsmasq, Prometheus, PostgreSQL, Compose, docker-py's tests and a browser on two nodes; as root
-	@.ci/install peers stacks
-	@.ci/tools
-	@Tests/Scripts/stacks/run $(RELEASE) $(SCENARIOS)
+test-stacks: dependencies ## run Traefik, nginx, etcd, dnsmasq, Prometheus, PostgreSQL, Compose, docker-py's tests and a browser on two nodes; as root
+	@.ci/tests stacks $(SCENARIOS)
 
-test-upgrade: build ## upgrade the managers of a swarm from the commit FROM while users write; report what was lost; as root
-	@.ci/install peers
-	@WAGGLE_BIN="$(CURDIR)/$(RELEASE)" .ci/upgrade $(FROM)
+test-upgrade: dependencies ## upgrade the managers of a swarm from the commit FROM while users write; report what was lost; as root
+	@.ci/tests $(if $(FROM),upgrade-from,upgrade)
 
-test-churn: build ## let four nodes meet mixed faults for MINUTES while a user changes their swarm; SEED repeats a run; as root
-	@.ci/install peers
-	@.ci/tools
-	@Tests/Scripts/healing/churn.py $(RELEASE) $(MINUTES) $(SEED)
+test-churn: dependencies ## let four nodes meet mixed faults for MINUTES=20 while a user changes their swarm; SEED repeats a run; as root
+	@.ci/tests churn
 
 steady: dependencies ## run the quick tests and those with sockets, or those that match FILTER, TIMES times beside four busy loops
 	@.ci/tests steady '$(FILTER)' $(TIMES)
 
-mutations: build ## put known mistakes into copies of Raft and TableSync; report whether SEEDS find them
-	@nice -n 19 .ci/mutations $(SEEDS)
-	@nice -n 19 Tests/Scripts/table-mutations
+mutations: dependencies ## put known mistakes into copies of Raft and TableSync; report whether SEEDS=2000 find them
+	@.ci/tests mutations
 
 fuzz: dependencies ## run every fuzz target for SECONDS_PER_TARGET seconds
 	@SECONDS_PER_TARGET=$(SECONDS_PER_TARGET) .ci/fuzz
@@ -166,8 +147,8 @@ tsan: dependencies ## run the tests under the thread sanitizer
 
 ##@ Measure
 
-bench: build ## measure Waggle beside the programs it replaces; FILTER chooses benchmarks by name
-	@WAGGLE_BIN="$(CURDIR)/$(RELEASE)" .ci/bench '$(FILTER)'
+bench: dependencies ## measure Waggle beside the programs it replaces; FILTER chooses benchmarks by name
+	@.ci/tests bench '$(FILTER)'
 
 soak: build ## send a daemon as many queries as QUESTIONS; report the replies and its memory
 	WAGGLE_WITH=release WAGGLE_SUITE=Release .ci/build debug --build-tests
@@ -199,6 +180,6 @@ format: ## rewrite the sources in the house format
 
 lint: ## check the format and the scripts without changing anything
 	swift format lint --strict --configuration $(CONFIGURATION) -r Sources Tests
-	shellcheck --external-sources --source-path=SCRIPTDIR .ci/bench .ci/build .ci/cross/build .ci/cross/toolchain .ci/unpack .ci/dist/* .ci/executable .ci/lint-python .ci/portable .ci/run .ci/tools fixtures/differential/observe \
+	shellcheck --external-sources --source-path=SCRIPTDIR .ci/build .ci/cross/build .ci/cross/toolchain .ci/unpack .ci/dist/* .ci/executable .ci/fuzz-replay .ci/lint-python .ci/portable .ci/run .ci/tools fixtures/differential/observe \
 		$$(find Tests/Scripts -type f \( -name '*.sh' -o ! -name '*.*' \))
 	.ci/lint-python

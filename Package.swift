@@ -20,15 +20,11 @@ let house: [SwiftSetting] = [
 /// `Span`-returning views need `@_lifetime`, which is still behind a flag; Swift 6.2 also for `inout` spans.
 let views: [SwiftSetting] = house + [.enableExperimentalFeature("Lifetimes")]
 
-/// When a suite runs; `.ci/tests` asks `swift package dump-package` for the suites of a level.
+/// The groups of suites that `WAGGLE_SUITE` can name; `.ci/checks.txt` says when each suite runs.
 enum Level: String {
     /// `swift test`: values only, so all of them can run at once.
     case unit
-    /// What `make test` adds.
-    case quick
-    /// What `make test-all` adds.
-    case full
-    case peers, release
+    case quick, full, peers, release
 }
 
 func words(of variable: String) -> Set<String> {

@@ -37,7 +37,8 @@ final class MemberlistPeer: Sendable {
         let source = Repository.root.appending(path: "fixtures/gossip/memberlist-peer").path
         let built = Repository.root.appending(path: ".build/memberlist-peer")
         let outcome = try? await run(
-            ["env", "-C", source, "go", "build", "-o", built.path, "."],
+            // Several test processes may build it at once.
+            ["flock", source, "env", "-C", source, "go", "build", "-o", built.path, "."],
             environment: [
                 "GO111MODULE": "off", "GOPATH": "/usr/share/gocode", "GOFLAGS": "",
                 "GOCACHE": Repository.root.appending(path: ".build/go-cache").path,
