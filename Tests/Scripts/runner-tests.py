@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Tests .ci/tests and .ci/build in small projects, and the real table against the real tests.
 
-usage: runner-tests DEBUG OPTIMISED [TEST...]
+usage: runner-tests.py DEBUG OPTIMISED [TEST...]
 The folders have the test programs that `.ci/run` builds.
 """
 
