@@ -16,7 +16,8 @@ struct FamilyTests {
 
     @Test("a resolver at [::] answers IPv4 and IPv6 clients over UDP and TCP")
     func both() throws {
-        let fixture = try Fixture(at: Self.any6(0))
+        // A port that the kernel chooses for UDP may be that of an IPv4 connection of another test.
+        let fixture = try Fixture(at: Self.any6(.random(in: 12_000..<20_000)))
         let query = Query("web", .a)
         for address in [Self.loopback4, Self.loopback6] {
             let place = SocketEndpoint(address: address, port: fixture.endpoint.port)
