@@ -74,6 +74,8 @@ struct VolumeTests {
             try await manager.update("db") { $0["Mode"] = ["Replicated": ["Replicas": 0]] }
             try await eventually { worker.engine.with { $0.containers.isEmpty } }
             try await worker.json("POST", "/volumes/create", ["Name": "other"])
+            // This engine takes each volume for an anonymous one.
+            #expect(try await worker.json("POST", "/v1.43/volumes/prune")["VolumesDeleted"] == [])
             let pruned = try await worker.json("POST", "/v1.41/volumes/prune")
             #expect(pruned["VolumesDeleted"] == ["other"] && pruned["VolumesKept"] == ["data"])
             try await worker.json("DELETE", "/volumes/data")

@@ -51,7 +51,7 @@ package struct PruneFilter: Sendable {
 /// The filters of `docker volume prune`.
 package struct VolumePruneFilter: Sendable {
     /// Whether the prune is for named volumes too, as each one was before API 1.42.
-    package let removesNamed: Bool
+    private let removesNamed: Bool
     private let filters: Filters
 
     /// Throws: `DockerFault` for a filter that Docker refuses too.
@@ -64,6 +64,7 @@ package struct VolumePruneFilter: Sendable {
 
     /// Whether an unused volume with these labels is removed.
     package func admits(_ own: [String: String]) -> Bool {
+        guard removesNamed || own["com.docker.volume.anonymous"] != nil else { return false }
         var labels = Labels()
         for key in own.keys.sorted() { labels[key] = own[key] }
         return filters.admits(labels: labels)

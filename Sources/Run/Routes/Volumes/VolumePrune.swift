@@ -17,7 +17,7 @@ extension NodeRuntime {
     func pruneVolumes(_ request: ClientRequest) async throws -> DockerReply? {
         if await node().membership == .inactive { return nil }
         let filter = try VolumePruneFilter(request.docker)
-        guard filter.removesNamed else { return nil }
+
         guard let engine = parts?.agent?.engine else {
             throw DockerFault(
                 503,
@@ -33,11 +33,11 @@ extension NodeRuntime {
         let names = sources.map(VolumeNames.init)
         let all = try await engine.volumes().filter(\.isPlain)
         let kept = await onThread {
-            // Without a list from the leader, any named volume may be a service's.
             Set(
-                all.filter {
-                    names?.spares((try? $0.sighting()) ?? VolumeSighting($0.name)) ?? !$0
-                        .isAnonymous
+                all.filter { volume in
+                    let sighting = (try? volume.sighting()) ?? VolumeSighting(volume.name)
+                    // Without a list from the leader, any volume with a name or a mark may be a service's.
+                    return names?.spares(sighting) ?? (!volume.isAnonymous || sighting.mark != nil)
                 }.map(\.name)
             )
         }
