@@ -3,8 +3,8 @@ import SwarmCore
 
 /// A service that the swarm has already.
 package struct DeployedService: Sendable {
-    static let nodeLabel = ServiceLabel.projectPrefix + "node"
-    static let folderLabel = ServiceLabel.projectPrefix + "folder"
+    static let nodeLabel = ServiceLabel.projectNode
+    static let folderLabel = ServiceLabel.projectFolder
     /// The id that its image had on the manager.
     static let imageLabel = ServiceLabel.projectPrefix + "image"
     /// Among the container's labels: it changes with the services whose updates restart this one.

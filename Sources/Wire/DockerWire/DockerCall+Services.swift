@@ -95,9 +95,13 @@ extension DockerCall {
         case "", "none": break
         case "previous":
             if let previous = old.previousSpec { try state.checkTasks(previous, after: old.spec) }
+            if let why = old.previousSpec?.scalingRefusal(after: old) {
+                throw DockerFault(409, why)
+            }
             return .propose([.rollBackService(old.id, version)]) { Self.reply($0, or: updated) }
         case let other: throw DockerFault(500, "unrecognized rollback option \(other)")
         }
+        if let why = spec.scalingRefusal(after: old) { throw DockerFault(409, why) }
         try state.checkTasks(spec, after: old.spec)
         try review.checkTemplates(spec, after: old.spec)
         try state.checkSizes(spec, after: old.spec)

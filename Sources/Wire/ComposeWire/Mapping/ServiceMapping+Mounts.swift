@@ -76,7 +76,9 @@ extension ServiceMapping {
             guard let volume = shared.volumes[source], volume.place != .server else { break }
             localVolumes.append(volume.name)
             if volume.place == .here { tie("the volume \(volume.name) depends on this machine") }
-            if replicas > 1 { tie("its replicas share the volume \(volume.name)") }
+            guard replicas > 1 else { break }
+            tie("its replicas share the volume \(volume.name)")
+            set(label: ServiceLabel.sharesVolumes, to: "true")
         case "tmpfs":
             let options = mount.object("tmpfs")
             options.accept("mode", as: 0o1777)

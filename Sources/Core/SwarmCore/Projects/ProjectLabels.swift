@@ -1,0 +1,29 @@
+/// The labels that `waggle deploy` gives to services. Managers derive a project's rules from them.
+extension ServiceLabel {
+    /// The id of the node that has deployed the project.
+    package static let projectNode = projectPrefix + "node"
+    /// The project's directory on that node.
+    package static let projectFolder = projectPrefix + "folder"
+    /// Set if the Compose file asks for replicas that share a named volume.
+    package static let sharesVolumes = projectPrefix + "shares"
+}
+
+extension Annotations {
+    /// Whether `waggle deploy` has written the service.
+    package var isProject: Bool { labels[ServiceLabel.projectNode] != nil }
+
+    var projectNode: NodeID? { labels[ServiceLabel.projectNode].flatMap { NodeID($0) } }
+    var projectFolder: String { labels[ServiceLabel.projectFolder] ?? "" }
+}
+
+extension ServiceSpec {
+    /// The constraint that keeps a service on one node.
+    static func constraint(to node: NodeID) -> String { "node.id==\(node)" }
+
+    /// The node that has deployed the service, if the service has to stay there.
+    var tiedNode: NodeID? {
+        annotations.projectNode.flatMap {
+            task.placement?.constraints.contains(Self.constraint(to: $0)) == true ? $0 : nil
+        }
+    }
+}
