@@ -114,8 +114,10 @@ package struct RulesVersion: Hashable, Comparable, Sendable {
     package static let pins = RulesVersion(7)
     /// A node's problem has a kind, a cause and a fix.
     package static let problems = RulesVersion(8)
+    /// Managers know the rules of Compose projects, and when a deploy has sent all its changes.
+    package static let projects = RulesVersion(9)
     /// The newest version that this build knows.
-    package static let newest = RulesVersion(8)
+    package static let newest = RulesVersion(9)
 
     package static func < (left: RulesVersion, right: RulesVersion) -> Bool { left.raw < right.raw }
 }

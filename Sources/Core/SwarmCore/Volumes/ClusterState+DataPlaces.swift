@@ -14,6 +14,13 @@ extension ClusterState {
             }
         }
         guard mount.name.isVolumeName else { return [] }
+        // As in Compose, all replicas of a project's service mean the same data.
+        if rulesVersion >= .projects, !user.isSingle, user.service.value.spec.annotations.isProject,
+            let first = volumes.use(of: mount.name, by: ServiceSlot(service: user.name, slot: 1)),
+            first.data != 0
+        {
+            return [first.node]
+        }
         if use != nil || user.isSingle || !mount.isOwner { return candidates(for: mount, user) }
         let others = volumes.services(using: mount.name).filter { $0 != user.name }
         if !others.isEmpty, user.isJob || !mount.isWritten { return candidates(for: mount, user) }

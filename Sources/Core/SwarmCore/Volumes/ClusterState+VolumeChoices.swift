@@ -46,6 +46,7 @@ extension ClusterState {
         guard nodes[change.node] != nil else { throw .missing("node", change.node) }
         for use in try settledUses(of: change.slot, target: change.node) {
             settle(use, on: change.node, leaving: .earlier, id: change.id, stamp)
+            endSplit(of: use.name, in: use.slot, stamp)
             acceptUnusedCopies(of: use.name, stamp)
         }
     }
@@ -85,6 +86,7 @@ extension ClusterState {
                 settle(use, on: use.awayOn ?? use.node, leaving: .earlier, id: change.id, stamp)
             }
         }
+        for use in uses { endSplit(of: use.name, in: use.slot, stamp) }
         for name in Set(uses.map(\.name)).sorted() { acceptUnusedCopies(of: name, stamp) }
     }
 

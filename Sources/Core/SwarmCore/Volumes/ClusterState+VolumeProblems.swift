@@ -122,6 +122,7 @@ extension ClusterState {
                     fix: "start the node that has the current copy"
                 )
         }
+        if let split = splitProblem(of: use) { return split }
         if let other = otherData {
             return
                 Complaint(
