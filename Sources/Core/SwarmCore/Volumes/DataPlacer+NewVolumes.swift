@@ -223,7 +223,7 @@ extension DataPlacer {
             judges = peers(of: request.user, mounting: needs.map(\.mount), &turn).map {
                 PlacementCheck($0.service.value.spec)
             }
-            wishes += [group.nodes, unused.map(\.node)]
+            wishes += [group.nodes, firstHome(of: request.user), unused.map(\.node)]
         }
         wishes.removeAll(where: \.isEmpty)
         if wishes.isEmpty, barred.isEmpty, judges.isEmpty { return .anyNode }
@@ -263,6 +263,15 @@ extension DataPlacer {
             request.overviews[need.mount.name]?.unused?.removeAll { $0.node == id }
         }
         return .place(node)
+    }
+
+    /// A project's new volumes begin on the node that deploys it, so that it needs only one machine.
+    private func firstHome(of user: VolumeUser) -> [NodeID] {
+        let spec = user.service.value.spec
+        guard spec.task.placement?.spreadOver.isEmpty != false,
+            let node = spec.annotations.projectNode
+        else { return [] }
+        return [node]
     }
 
     /// The volumes with this name that no slot uses, on nodes that the constraints allow.
