@@ -62,6 +62,8 @@ struct TaskRun {
         var areStored = false
         /// The local volumes that it writes to, also after managers have deleted it; nil if not known.
         var written: [String]?
+        /// Its bind mounts, in the same way.
+        var folders: MountedFolders?
     }
 
     struct Running {
@@ -95,6 +97,9 @@ struct TaskRun {
         /// A deleted task that is assigned again; managers learn of it once its containers are gone.
         var returned: SwarmTask?
     }
+
+    /// The time that the engine gets to end a container after its grace period.
+    private static let killMilliseconds: UInt64 = 10_000
 
     let id: TaskID
     /// Nil once managers have deleted the task, and for containers of unknown tasks.
@@ -134,6 +139,7 @@ struct TaskRun {
             let mounts = LocalMounts(task.template.value.spec, Labels())
             return mounts.names(mounts.kept, for: task)
         }
+        files.folders = task.map { MountedFolders($0.template.value.spec) }
         if status.state == .running { process.isReleased = .yes }
         if status.state.isTerminal {
             end = status
@@ -149,11 +155,26 @@ struct TaskRun {
         return task.desired < .shutdown && !task.observed.isTerminal
     }
 
+    /// Whether it has to end, and its program may still run.
+    private var isStopping: Bool {
+        (!isWanted || end != nil)
+            && (container.isUnseen || container.sight?.isRunning == true
+                || running?.step.isForward == true)
+    }
+
+    /// Whether this task is within its grace period, and may still save data to one of these folders.
+    func saves(to folders: MountedFolders, at now: Moment, _ rules: Work.Rules) -> Bool {
+        guard isStopping, files.folders.map(folders.areWritten) ?? true else { return false }
+        // While it drains, it serves like any running task.
+        let signal = (process.drain.since ?? now).advanced(milliseconds: process.drain.milliseconds)
+        let seconds = UInt64(min(graceSeconds ?? rules.graceSeconds, 1 << 30))
+        return signal <= now
+            && now.milliseconds(since: signal) < seconds * 1_000 + Self.killMilliseconds
+    }
+
     /// Whether this task may still write to the volumes of another one that takes its place.
     func holdsUp(_ new: TaskRun) -> Bool {
-        guard id != new.id, !isWanted || end != nil,
-            container.isUnseen || container.sight?.isRunning == true
-                || running?.step.isForward == true,
+        guard id != new.id, isStopping,
             files.written?.contains(where: { new.files.written?.contains($0) == true }) ?? true
         else { return false }
         guard let task else { return true }

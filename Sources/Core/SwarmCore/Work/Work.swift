@@ -381,17 +381,26 @@ package struct Work: ~Copyable, Engine {
             ), now < end
         {
             timers.insert(Timer(moment: end, task: id))
-        } else if case .start = step, awaitsWriter(run) {
+        } else if case .start = step, let data = awaitedData(of: run, at: now) {
             timers.insert(Timer(moment: now.advanced(milliseconds: 100), task: id))
-            explain(id, "waiting for the last writer of its volume to stop", at: now)
+            explain(id, "waiting for the last writer of its \(data) to stop", at: now)
         } else {
             begin(step, for: run, at: now)
         }
     }
 
-    private func awaitsWriter(_ run: TaskRun) -> Bool {
-        run.task?.volumes.isEmpty == false && run.files.written != []
-            && runs.values.contains { $0.holdsUp(run) }
+    /// What a stopping task still writes to; nil if this one may start.
+    private func awaitedData(of run: TaskRun, at now: Moment) -> String? {
+        if run.task?.volumes.isEmpty == false, run.files.written != [],
+            runs.values.contains(where: { $0.holdsUp(run) })
+        {
+            return "volume"
+        }
+        guard let folders = run.files.folders, !folders.isEmpty,
+            run.task?.template.value.serviceAnnotations.isProject == true
+        else { return nil }
+        let rules = rules
+        return runs.values.contains { $0.saves(to: folders, at: now, rules) } ? "folder" : nil
     }
 
     private mutating func begin(_ step: Step, for run: TaskRun, at now: Moment) {
