@@ -101,13 +101,18 @@ extension Scheduler {
     mutating func hold(_ id: ServiceID, _ turn: inout Turn) {
         let missing = missingNode(&turn)
         guard let service = turn.state.find(id)?.value, let number = services.place(of: id),
+            case let writer = turn.state.removedWriter(ofFoldersOf: service),
             service.spec.annotations.labels[ServiceLabel.after] != nil || missing != nil
+                || writer != nil
                 || services[number].groups.first?.tasks.first?.task.value.reason?.code
                     == .updateWaits
         else { return }
         // What it waits for is no change of a node, which would end its rest.
         services[number].rest = nil
-        let order = turn.state.obstacle(to: service) ?? deploy(of: service, &turn)
+        let order =
+            writer.map { "waiting for the removed service \($0) to stop" } ?? turn.state.obstacle(
+                to: service
+            ) ?? deploy(of: service, &turn)
         guard let obstacle = order ?? missing else { return }
         for group in services[number].groups {
             for task in group.tasks.map(\.task.value) where task.cause == .wanted {

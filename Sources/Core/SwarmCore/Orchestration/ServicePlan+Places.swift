@@ -94,7 +94,7 @@ extension ServicePlan {
         guard start <= time else { return wait(until: start) }
         for row in place.tasks where row.value.isLive && row.value.desired >= .shutdown {
             if row.value.observed < .assigned || isLost(row) { continue }
-            let limit = row.value.desiredAt.advanced(by: stopLimit)
+            let limit = row.value.desiredAt.advanced(by: service.stopLimit)
             guard limit <= time else { return wait(until: limit) }
         }
         propose(.setDesired(task.id, goal))
@@ -103,11 +103,6 @@ extension ServicePlan {
     /// Whether a task's start has to wait for its image, so that the start order can be checked last.
     private func isUnprepared(_ task: Shared<SwarmTask>) -> Bool {
         progress.hasOrder && task.value.cause == .updated && task.value.observed < .ready
-    }
-
-    private var stopLimit: Duration {
-        (service.spec.task.container?.stopGracePeriod ?? Self.stopGraceDefault) + Self.stopMax
-            + service.drainMax
     }
 
     /// Creates a successor, after the restart delay if earlier successors failed.

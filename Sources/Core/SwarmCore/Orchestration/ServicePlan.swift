@@ -65,7 +65,12 @@ struct ServicePlan {
         let rows = state.sharedTasks(of: service.id)
         visits = rows.count + (isByNode ? state.nodes.count : 0)
         if service.isPendingDelete {
-            for row in rows where !isFull { remove(row) }
+            let stopTime = state.stopTime(of: service)
+            progress.isHeld = time < stopTime
+            wait(until: stopTime)
+            for row in rows where !isFull && !(progress.isHeld && row.value.isServing) {
+                remove(row)
+            }
             return
         }
         var kept: [Shared<SwarmTask>] = []
