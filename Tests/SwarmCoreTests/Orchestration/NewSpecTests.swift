@@ -25,6 +25,7 @@ struct NewSpecTests {
             )
             spec.update?.order = kind == "start-first" ? .startFirst : .stopFirst
         }
+        let template = try #require(cluster.state.service(app)).template
         let old = try cluster.runners(app).map(\.id)
         try cluster.update(app, image(change.tag))
         try cluster.settle()
@@ -33,9 +34,11 @@ struct NewSpecTests {
         try cluster.update(job, image("exit-700"))
         if kind == "crash" { try cluster.crash(app) }
         try cluster.run(for: .seconds(680), step: .seconds(2))
-        #expect(try cluster.runners(app).map(\.id) == (kind == "crash" ? [] : old))
+        let held = try cluster.runners(app)
+        #expect(held.map(\.template) == [template])
+        #expect((held.map(\.id) == old) == (kind != "crash"))
         let new = try cluster.runners(app, after: 60).map(\.id)
-        #expect(new.count == 1 && new != old)
+        #expect(new.count == 1 && new != held.map(\.id))
         #expect(cluster.state.service(app)?.updateStatus?.state == .completed)
     }
 

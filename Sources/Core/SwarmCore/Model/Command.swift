@@ -184,6 +184,8 @@ package struct NewTask: Hashable, Sendable {
     package var jobIteration: Version?
     package var cause = TaskCause.wanted
     package var restarts: UInt32 = 0
+    /// An earlier task of the service, whose spec it gets instead.
+    package var original: TaskID?
 
     package init(id: TaskID, service: ServiceID, specVersion: Version) {
         self.id = id

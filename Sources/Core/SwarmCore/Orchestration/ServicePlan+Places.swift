@@ -17,8 +17,10 @@ extension ServicePlan {
         for row in place.tasks where !row.value.isLive && row.value.desired < .shutdown {
             if row.value.observed != .complete || !rule.isJob { stop(row) }
         }
+        progress.original = original(in: place)
+        defer { progress.original = nil }
         let standing = place.standing
-        let obsolete = standing.filter { isObsolete($0) }
+        let obsolete = standing.filter { isObsolete($0) || hasHeldVersion($0, in: place) }
         for task in obsolete { stop(task) }
         if !obsolete.isEmpty { return }
         switch standing.count {
@@ -40,9 +42,15 @@ extension ServicePlan {
     /// Like `settle`, for a node that accepts no new tasks: an existing successor still starts or
     /// takes over when it is due.
     mutating func goOn(_ place: TaskSlot) {
+        progress.original = original(in: place)
+        defer { progress.original = nil }
         var there: [Shared<SwarmTask>] = []
         for row in place.standing {
-            if row.value.observed < .assigned { stop(row) } else { there.append(row) }
+            if row.value.observed < .assigned || hasHeldVersion(row, in: place) {
+                stop(row)
+            } else {
+                there.append(row)
+            }
         }
         if there.count > 1 {
             choose(among: there, in: place)
@@ -60,7 +68,7 @@ extension ServicePlan {
             create(place, flaw(of: last) ?? .nodeLost, desired: last.value.isLive ? .ready : nil)
             return
         }
-        let isSame = isCurrent(last)
+        let isSame = isCurrent(last) || repeatsOriginal(last)
         // A new spec is a new attempt, so it does not wait for the old one's restart delay.
         if !isSame, mayBegin(place) { return create(place, .updated) }
         if last.value.observed != .complete, isAmended(last) { return create(place, .failed) }
@@ -89,7 +97,7 @@ extension ServicePlan {
 
     /// Starts a task that was held ready, once its delay is over and its predecessor has stopped.
     private mutating func release(_ task: Shared<SwarmTask>, in place: TaskSlot) {
-        if awaitsOrder(place) || isUnprepared(task) { return }
+        if awaitsOrder(place) && !repeatsOriginal(task) || isUnprepared(task) { return }
         let start = rule.start(of: task)
         guard start <= time else { return wait(until: start) }
         for row in place.tasks where row.value.isLive && row.value.desired >= .shutdown {
@@ -110,7 +118,7 @@ extension ServicePlan {
     {
         var restarts: UInt32 = 0
         if let failed = place.tasks.last, failed.id != task.id, failed.value.hasEndedByItself,
-            isCurrent(failed), !isAmended(failed)
+            isCurrent(failed) || repeatsOriginal(failed), !isAmended(failed)
         {
             let start = rule.start(of: failed)
             guard start <= time else { return wait(until: start) }
@@ -141,7 +149,7 @@ extension ServicePlan {
         for task in others where running != nil || !task.value.isServing { stop(task) }
         let serving = others.filter(\.value.isServing)
         guard running == nil, let old = serving.last else { return }
-        if awaitsOrder(place), !target.value.isServing { return }
+        if awaitsOrder(place), !target.value.isServing, !repeatsOriginal(target) { return }
         handOver(from: serving, to: target, isMoving ? .rebalanced : flaw(of: old) ?? .wanted)
     }
 

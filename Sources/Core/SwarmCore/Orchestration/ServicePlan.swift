@@ -130,7 +130,8 @@ struct ServicePlan {
         // The start order is checked again once the task is ready.
         let isOrdered =
             progress.hasOrder && cause == .updated || cause != .wanted && awaitsOrder(place)
-        task.desired = isOrdered ? .ready : desired ?? goal
+        task.original = progress.original?.id
+        task.desired = isOrdered && task.original == nil ? .ready : desired ?? goal
         task.jobIteration = rule.isJob ? service.jobStatus?.iteration ?? .zero : nil
         task.cause = cause
         task.restarts = restarts
@@ -189,7 +190,7 @@ struct ServicePlan {
             return isByNode && flaw == .nodeLost && state.find(node) != nil ? nil : flaw
         }
         if surplus.contains(task.id) { return .misplaced }
-        return isCurrent(task) ? nil : .updated
+        return isCurrent(task) || repeatsOriginal(task) ? nil : .updated
     }
 
     func isLost(_ task: Shared<SwarmTask>) -> Bool {

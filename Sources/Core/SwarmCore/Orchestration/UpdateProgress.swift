@@ -19,6 +19,8 @@ struct UpdateProgress: Sendable {
     var isHeld = false
     /// Whether it starts after other services at all.
     var hasOrder = false
+    /// While a held slot is planned: the task whose spec its new tasks get.
+    var original: Shared<SwarmTask>?
     /// Slots in progress, limited by the parallelism.
     var underWay = 0
     /// Slots that have started or still have to.

@@ -152,6 +152,7 @@ extension CommandRecord {
         task.jobIteration = job
         task.cause = cause
         task.restarts = restarts
+        task.original = original
         return .createTask(task)
     }
 

@@ -40,6 +40,7 @@ extension Command {
             record.job = task.jobIteration
             record.cause = task.cause
             record.restarts = task.restarts
+            record.original = task.original
         case .attach(let id, let node, let config, let container):
             record.begin(.attach, id)
             record.node = node

@@ -76,6 +76,7 @@ package struct CommandRecord: WireMessage {
     var service: ServiceID?
     var cause = TaskCause.wanted
     var restarts: UInt32 = 0
+    var original: TaskID?
     // Lists of at most one element, since most commands have none of them.
     var status: [TaskStatus] = []
     var reason: [Reason] = []
@@ -155,6 +156,7 @@ package struct CommandRecord: WireMessage {
         coder.messages(43, &formerTasks)
         coder.messages(44, &volumes)
         coder.messages(45, &calendar)
+        coder.id(46, &original)
     }
 }
 

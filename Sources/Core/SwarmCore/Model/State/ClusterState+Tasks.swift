@@ -3,7 +3,7 @@
 extension ClusterState {
     mutating func create(_ new: NewTask, _ stamp: Stamp) throws(Rejection) {
         guard tasks[new.id] == nil else { throw .stale("task \(new.id) is there already") }
-        guard let service = services[new.service] else {
+        guard var service = services[new.service] else {
             throw .missing("service", new.service)
         }
         guard !service.value.isPendingDelete else {
@@ -16,6 +16,7 @@ extension ClusterState {
             throw .stale("a new task is not made to be stopped")
         }
         if let node = new.node, nodes[node] == nil { throw .missing("node", node) }
+        if let original = new.original { service = try self.service(service, asIn: original) }
         // A task that needs no addresses counts as allocated.
         let isAllocated =
             !unallocatedServices.contains(new.service)
