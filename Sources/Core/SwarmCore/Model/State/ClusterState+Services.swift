@@ -39,6 +39,10 @@ extension ClusterState {
         }
         try check(spec, of: old.value)
         var new = replaced(old.value, spec, stamp)
+        if keepsPreviousSpec(of: old.value, at: spec) {
+            new.previousSpec = old.value.previousSpec
+            new.previousSpecVersion = old.value.previousSpecVersion
+        }
         noteDeploy(of: &new, isNew: false, stamp)
         writeSpec(new, over: old, stamp)
         noteImage(of: spec, after: old.value.spec)
