@@ -106,7 +106,15 @@ extension DockerCall {
         try review.checkTemplates(spec, after: old.spec)
         try state.checkSizes(spec, after: old.spec)
         let kept = try request.keptRegistryAuth(of: old)
-        spec.setRegistryAuth(request.registryAuth ?? kept)
+        if spec.annotations.isProject, !request.hasLogin,
+            request.parameter("registryAuthFrom") != "previous-spec"
+        {
+            spec.setRegistryAuth(
+                old.spec.task.container?.login(for: spec.task.container?.image ?? "")
+            )
+        } else {
+            spec.setRegistryAuth(request.registryAuth ?? kept)
+        }
         return .propose([.updateService(old.id, version, spec)] + offer) {
             Self.reply($0, or: updated)
         }
@@ -150,6 +158,16 @@ extension JSONValue {
 }
 
 extension DockerRequest {
+    /// Without a login, `--with-registry-auth` sends credentials with empty fields.
+    fileprivate var hasLogin: Bool {
+        guard let registryAuth else { return false }
+        guard let bytes = Base64.decode(registryAuth), let json = try? JSONValue(parsing: bytes)
+        else { return true }
+        return (json.objectValue ?? []).contains {
+            $0.key.lowercased() != "serveraddress" && $0.value != ""
+        }
+    }
+
     /// The credentials that an update without new ones continues with.
     fileprivate func keptRegistryAuth(of service: Service) throws(DockerFault) -> String? {
         switch parameter("registryAuthFrom") ?? "" {
