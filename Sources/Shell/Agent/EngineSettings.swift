@@ -19,6 +19,8 @@ package struct EngineSettings: Hashable, Sendable {
     package private(set) var limitsStack = false
     /// Empty if the engine has not named it.
     package private(set) var dataRoot = ""
+    /// Where the images are: `dataRoot`, or the directory of containerd.
+    package private(set) var imageRoot = ""
     package private(set) var authorizationPlugins: [String] = []
     package private(set) var dnsServers: [String] = []
     package private(set) var dnsSearch: [String] = []
@@ -29,6 +31,7 @@ package struct EngineSettings: Hashable, Sendable {
     package private(set) var root = ProcessRoot(of: 1)
 
     private static let fileBytesMax = 1 << 20
+    private static let containerdRoot = "/var/lib/containerd"
 
     /// The settings of an engine that has said nothing.
     package init() {}
@@ -47,6 +50,13 @@ package struct EngineSettings: Hashable, Sendable {
                 "driver-type", "io.containerd.snapshotter.v1",
             ])
             == true
+        let isSystems =
+            info["Containerd"]?["Address"]?.stringValue?.hasSuffix(
+                "/run/containerd/containerd.sock"
+            ) == true
+        imageRoot =
+            !hasContainerdStore
+            ? dataRoot : isSystems ? Self.containerdRoot : dataRoot + "/containerd/daemon"
         isRemapped = options.contains("name=userns")
         hasSELinux = options.contains("name=selinux")
         forbidsNewPrivileges = options.contains("name=no-new-privileges")
@@ -70,6 +80,18 @@ package struct EngineSettings: Hashable, Sendable {
         dnsSearch = values("--dns-search", "dns-search")
         dnsOptions = values("--dns-opt", "dns-opts")
         hostGateways = values("--host-gateway-ip", "host-gateway-ip", "host-gateway-ips")
+    }
+
+    /// Takes the `config.toml` of the system's containerd, which may name another directory.
+    package mutating func take(containerdFile text: String) {
+        guard imageRoot == Self.containerdRoot else { return }
+        let lines = text.split(whereSeparator: \.isNewline).map { $0.drop(while: \.isWhitespace) }
+        for line in lines.prefix(while: { $0.first != "[" }) {
+            let parts = line.split { $0 == "\"" || $0 == "'" }
+            if parts.count > 1, parts[0].filter({ !$0.isWhitespace }) == "root=" {
+                imageRoot = String(parts[1])
+            }
+        }
     }
 
     private static func values(of flag: String, in words: [String]) -> [String] {
@@ -97,5 +119,10 @@ package struct EngineSettings: Hashable, Sendable {
         // dockerd accepts a byte order mark.
         let file = try? JSONValue(parsing: String(text.unicodeScalars.drop { $0 == "\u{feff}" }))
         take(flags: words, file: file ?? [:])
+        let containerd = root.ownPath(of: "/etc/containerd/config.toml")
+        take(
+            containerdFile: (try? TextFile.read(path: containerd, bytesMax: Self.fileBytesMax))
+                ?? ""
+        )
     }
 }

@@ -99,9 +99,10 @@ package struct ImageCall: Sendable {
     {
         var (archive, bytes) = (ImageArchive(.number("new")), 0)
         // The engine stores the archive and then unpacks it, and no source may fill the disk.
-        let limit =
-            ((try? DiskSpace(of: engine.settings.root.ownPath(of: engine.settings.dataRoot)).usable)
-                ?? 64 << 30) / 2
+        let free = [engine.settings.dataRoot, engine.settings.imageRoot].compactMap {
+            try? DiskSpace(of: engine.settings.root.ownPath(of: $0)).usable
+        }
+        let limit = (free.min() ?? 64 << 30) / 2
         var next = ContinuousClock.now + .seconds(1)
         while let part = try await call.read() {
             let passed = try archive.read(part)
