@@ -102,6 +102,14 @@ package struct EngineClient: Sendable {
         return try await http.begin(request)
     }
 
+    /// The repositories that an image was pulled from; empty unless the engine has API 1.53.
+    package func pullSources(of id: String) async -> [String] {
+        let image = try? await send("GET", path: "/v1.53/images/\(Self.escapePath(id))/json")
+        return (image?["Identity"]?["Pull"]?.arrayValue ?? []).compactMap {
+            $0["Repository"]?.stringValue
+        }
+    }
+
     private var prefix: String { "/v\(version)" }
 
     func send(

@@ -3,6 +3,7 @@ import Agent
 import DockerWire
 import HTTPClient
 import JSONWire
+import LinuxSystem
 import OpenSSL
 import SwarmCore
 
@@ -18,6 +19,8 @@ struct EngineImage: Sendable {
     let created: Timestamp
     /// The other architectures that containerd's store has it for.
     let variants: [String]
+    /// The digests of the manifests whose files are all in containerd's store, by architecture.
+    let manifests: [String: String]
 
     init(_ json: JSONValue) {
         func texts(_ value: JSONValue?) -> [String] {
@@ -33,7 +36,14 @@ struct EngineImage: Sendable {
                 UInt32(clamping: json["Created"]?.intValue ?? 0)
             ) * 1_000_000_000
         created = Timestamp(nanoseconds: max(time, 1))
-        let platforms = (json["Manifests"]?.arrayValue ?? []).filter { $0["Available"] == true }
+
+        let available = (json["Manifests"]?.arrayValue ?? []).filter { $0["Available"] == true }
+        manifests = Dictionary(grouping: available) {
+            $0["ImageData"]?["Platform"]?["architecture"]?.stringValue ?? ""
+        }
+        .compactMapValues { $0.count == 1 ? $0[0]["ID"]?.stringValue : nil }
+        let platforms =
+            available
             .compactMap { $0["ImageData"]?["Platform"] }
         variants = Set(
             platforms.filter { $0["os"] == "linux" }.compactMap { $0["architecture"]?.stringValue }
@@ -69,6 +79,18 @@ extension EngineClient {
             if error.status == 404 { return nil }
             throw error
         }
+    }
+
+    /// The digest of an image's configuration, from its manifest on disk; the API shows it only in an export.
+    func storedConfiguration(of id: String, variant: String?) async -> String? {
+        guard let image = try? await image(id),
+            let digest = image.manifests[variant ?? image.architecture].flatMap(ImageBuild.digest)
+        else { return nil }
+        let path = "\(settings.imageRoot)/io.containerd.content.v1.content/blobs/sha256/\(digest)"
+        let text = try? TextFile.read(path: settings.root.ownPath(of: path), bytesMax: 4 << 20)
+        return (try? JSONValue(parsing: text ?? ""))?["config"]?["digest"]?.stringValue.flatMap(
+            ImageBuild.digest
+        )
     }
 
     /// All images, also those without a tag.

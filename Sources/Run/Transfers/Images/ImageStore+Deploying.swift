@@ -102,6 +102,11 @@ extension ImageStore {
             try? await engine.lastTransfer(of: name, id: image.id)
         }
         if transfer?.isLoad == true { return .built }
+        if await engine.pullSources(of: image.id).contains(where: {
+            ImageName($0).repository == name.repository
+        }) {
+            return transfer == nil ? .traced : .registry
+        }
         var parts = name.repository.split(separator: "/")
         if let host = parts.first { parts[0] = host.prefix { $0 != ":" } }
         let sources = try await scan(image.id, after: transfer?.time ?? 0, engine).sources

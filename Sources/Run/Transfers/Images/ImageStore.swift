@@ -15,6 +15,8 @@ package final class ImageStore: Sendable {
     /// What is known of an image's id.
     private struct Facts {
         var layers: [String]?
+        /// The digests of the configurations of its variants.
+        var configurations: Set<String> = []
         /// By variant, with the time of the last push or pull before each.
         var scans: [String?: (contents: ImageArchive.Contents, after: Int)] = [:]
     }
@@ -133,7 +135,7 @@ package final class ImageStore: Sendable {
         }
         let scanned = facts.withLock { facts in
             all.first {
-                facts[$0.id]?.scans.values.contains { $0.contents.digest == build.digest } == true
+                facts[$0.id]?.configurations.contains(build.digest) == true
             }
         }
         if let scanned { return scanned.id }
@@ -151,8 +153,11 @@ package final class ImageStore: Sendable {
         variant: String? = nil,
         _ engine: EngineClient
     ) async throws -> String {
-        engine.settings.hasContainerdStore
-            ? "sha256:\(try await scan(id, variant: variant, engine).digest)" : id
+        guard engine.settings.hasContainerdStore else { return id }
+        var digest = await engine.storedConfiguration(of: id, variant: variant) ?? ""
+        if digest == "" { digest = try await scan(id, variant: variant, engine).digest }
+        facts.withLock { _ = $0[id, default: Facts()].configurations.insert(digest) }
+        return "sha256:\(digest)"
     }
 
     /// Reads an image's archive for what the API does not show; again only after a push or a pull.
