@@ -31,6 +31,8 @@ extension ImageStore {
                 )
             }
             return own
+        } catch let fault as DockerFault {
+            throw fault
         } catch {
             throw DockerFault(
                 500,
@@ -83,7 +85,13 @@ extension ImageStore {
             }
         }
         guard builds.isEmpty else { return ManagerImage(origin, builds, created: image.created) }
-        let isPulled = !question.isLocal && [.registry, .traced].contains(origin)
+        if question.isLocal {
+            throw DockerFault(
+                409,
+                "the engine cannot export \(name.tagged), since it lacks the file of a layer, so other nodes cannot get it; use the name by which you have pulled the image"
+            )
+        }
+        let isPulled = [.registry, .traced].contains(origin)
         return ManagerImage(isPulled ? .registry : .missing, [], created: image.created)
     }
 
