@@ -55,6 +55,15 @@ struct TaskConnections: TaskHost {
         try await own.images.reference(for: spec, engine)
     }
 
+    func findImage(
+        _ spec: ContainerSpec,
+        orCopyOf builds: [ImageBuild],
+        _ engine: EngineClient,
+        pull: () async throws -> Void
+    ) async throws -> String {
+        try await own.images.reference(for: spec, orCopyOf: builds, engine, pull: pull)
+    }
+
     func checkStart(_ task: SwarmTask, _ engine: EngineClient) async throws {
         if !task.isAttachment, own.folder.isHeld { throw TaskNotReady("\(SwarmFolder.holdReason)") }
         try await own.volumes.check(task, engine)

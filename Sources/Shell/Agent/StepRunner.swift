@@ -59,11 +59,7 @@ struct StepRunner: Sendable {
         switch step {
         case .pull:
             guard let spec = task.template.value.spec.container else { break }
-            if spec.build == nil {
-                try await pull(spec)
-            } else {
-                _ = try await host.findBuild(spec, engine)
-            }
+            if try await exactImage(spec, of: task) == nil { try await pull(spec) }
         case .create:
             // The engine would create a missing volume.
             try await host.checkStart(task, engine)
@@ -102,9 +98,9 @@ struct StepRunner: Sendable {
             ? try own.container(mode: mode, relabelling: files)
             : try own.container(mode: mode, files)
         if let first = networks.first { body = own.placing(body, on: first) }
-        if own.spec.build != nil {
+        if let image = try await exactImage(own.spec, of: task), image != own.spec.image {
             body["Labels"]?[ContainerLabel.imageName] = .string(own.spec.image)
-            body["Image"] = .string(try await host.findBuild(own.spec, engine))
+            body["Image"] = .string(image)
         }
         let whole = try await host.adjust(engine.isPodman ? Podman.body(body) : body, task, engine)
         return try await engine.with(networks) {
@@ -128,6 +124,14 @@ struct StepRunner: Sendable {
             engine.starts.hold(container)
         }
         return .gated(sight)
+    }
+
+    /// The engine's name for an image that other nodes can supply; nil if only a registry can.
+    private func exactImage(_ spec: ContainerSpec, of task: SwarmTask) async throws -> String? {
+        if spec.build != nil { return try await host.findBuild(spec, engine) }
+        let builds = task.template.value.serviceAnnotations.pulledBuilds
+        if builds.isEmpty { return nil }
+        return try await host.findImage(spec, orCopyOf: builds, engine) { try await pull(spec) }
     }
 
     /// Pulls an image, but uses the one that is there if its digest is given or the pull fails.

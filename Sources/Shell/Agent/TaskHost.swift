@@ -28,6 +28,13 @@ package protocol TaskHost: Sendable {
     func engineNetworks(_ task: SwarmTask) -> [Network]
     /// The engine's name for a spec's local build; throws `TaskNotReady` until the node has it.
     func findBuild(_ spec: ContainerSpec, _ engine: EngineClient) async throws -> String
+    /// The same for an image that is pulled, and copied as one of these builds if that fails.
+    func findImage(
+        _ spec: ContainerSpec,
+        orCopyOf builds: [ImageBuild],
+        _ engine: EngineClient,
+        pull: () async throws -> Void
+    ) async throws -> String
     /// Throws `TaskNotReady` while the task must not start, as on another volume than expected.
     func checkStart(_ task: SwarmTask, _ engine: EngineClient) async throws
     /// Writes the task's secrets and configs to where the engine finds them, and returns their mounts.

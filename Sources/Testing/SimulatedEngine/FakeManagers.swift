@@ -99,6 +99,16 @@ package final class FakeManagers: Sendable {
         func warn(_: String) {}
         func isOnHost(_: SwarmTask) -> Bool { false }
         func engineNetworks(_: SwarmTask) -> [Network] { [] }
+        func findImage(
+            _ spec: ContainerSpec,
+            orCopyOf _: [ImageBuild],
+            _: EngineClient,
+            pull: () async throws -> Void
+        ) async throws -> String {
+            try await pull()
+            return spec.image
+        }
+
         func findBuild(_ spec: ContainerSpec, _: EngineClient) -> String { spec.image }
         func checkStart(_: SwarmTask, _: EngineClient) {}
         func adjust(_ body: JSONValue, _: SwarmTask, _: EngineClient) -> JSONValue { body }

@@ -124,6 +124,7 @@ extension ClusterState {
         spec.task = shown(spec.task)
         spec.annotations.labels[ServiceLabel.zoneRule] = nil
         spec.annotations.labels[ServiceLabel.zoneChanges] = nil
+        spec.annotations.pulledBuilds = []
         return spec
     }
 }

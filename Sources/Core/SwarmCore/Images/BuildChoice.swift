@@ -20,6 +20,8 @@ package struct ManagerImage: Hashable, Sendable {
     package var created: Timestamp
     /// What the registry has under the name, if it was asked with the service's credentials.
     package var registryDigest: String?
+    /// The builds of the image with the digest that a project's service names.
+    package var pulledBuilds: [ImageBuild] = []
 
     /// Takes what the engine has said.
     package init(_ origin: Origin, _ builds: [ImageBuild] = [], created: Timestamp = .zero) {

@@ -21,6 +21,8 @@ package struct ImageCourier: Engine, Sendable {
         package var names: [String: String]?
         /// Whether the clean-up has to keep all other builds, since the swarm was restored.
         package var keepsOthers: Bool?
+        /// The digests of the builds that its tasks wait for, and that no node has.
+        package var lost: [String]?
     }
 
     /// A node's answer.
@@ -364,6 +366,9 @@ package struct ImageCourier: Engine, Sendable {
             known + survey.builds.map { ($0.digest, ImageName(demand.builds[$0]?.first ?? "").key) }
         ) { $1 }
         survey.keepsOthers = demand.isRestored
+        let lost = obstacles.filter { if case .lost = $0.value { true } else { false } }.keys
+            .sorted()
+        if !lost.isEmpty { survey.lost = lost }
         holders[node.id]?.isAsked = true
         holders[node.id]?.generation = generation
         holders[node.id]?.obstacles = obstacles

@@ -41,6 +41,9 @@ struct ImageDemand: Sendable {
             ![.ready, .down].contains($0.value.value.status.state)
         }
         for (id, service) in state.services {
+            if service.value.spec.annotations.isProject {
+                needs.formUnion(failedPulls(of: id, in: state))
+            }
             let specs = [service.value.spec, service.value.previousSpec].compactMap(\.self).filter {
                 $0.task.container?.build != nil
             }
@@ -77,6 +80,22 @@ struct ImageDemand: Sendable {
             && (owners[build] ?? []).contains {
                 node.mayHoldCode(of: $0) && node.mayHoldCode(of: $1)
             }
+    }
+
+    /// A task that cannot pull its image says why, and waits for a copy.
+    private mutating func failedPulls(of service: ServiceID, in state: ClusterState) -> [Need] {
+        state.sharedTasks(of: service).compactMap { task in
+            guard task.value.observed == .preparing, task.value.isStanding,
+                task.value.status.error != "",
+                let node = task.value.node.flatMap(state.node),
+                let image = task.value.template.value.spec.container?.image,
+                let build = node.build(
+                    among: task.value.template.value.serviceAnnotations.pulledBuilds
+                )
+            else { return nil }
+            builds[build] = builds[build] ?? [image]
+            return Need(node: node.id, build: build)
+        }
     }
 
     private mutating func note(_ spec: TaskSpec) -> [ImageBuild] {

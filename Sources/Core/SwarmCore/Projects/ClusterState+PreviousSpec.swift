@@ -2,7 +2,7 @@ extension ServiceSpec {
     /// Whether two specs differ at most in their logins, and in what Waggle notes for itself.
     func isSameVersion(as other: ServiceSpec) -> Bool {
         var same = self
-        for key in [ServiceLabel.sharesVolumes] {
+        for key in [ServiceLabel.sharesVolumes, ServiceLabel.pulledBuilds] {
             same.annotations.labels[key] = other.annotations.labels[key]
         }
         if var container = task.container {

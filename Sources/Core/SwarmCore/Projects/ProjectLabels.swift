@@ -6,11 +6,26 @@ extension ServiceLabel {
     package static let projectFolder = projectPrefix + "folder"
     /// Set if the Compose file asks for replicas that share a named volume.
     package static let sharesVolumes = projectPrefix + "shares"
+    /// The `ImageBuild`s of an image that nodes pull, which the API adds and hides.
+    package static let pulledBuilds = projectPrefix + "builds"
 }
 
 extension Annotations {
     /// Whether `waggle deploy` has written the service.
     package var isProject: Bool { labels[ServiceLabel.projectNode] != nil }
+
+    /// What a node may copy from another one if it cannot pull the service's image.
+    package var pulledBuilds: [ImageBuild] {
+        get {
+            (labels[ServiceLabel.pulledBuilds] ?? "").split(separator: ",").compactMap {
+                ImageBuild(String($0))
+            }
+        }
+        set {
+            labels[ServiceLabel.pulledBuilds] =
+                newValue.isEmpty ? nil : newValue.map(\.description).joined(separator: ",")
+        }
+    }
 
     var projectNode: NodeID? { labels[ServiceLabel.projectNode].flatMap { NodeID($0) } }
     var projectFolder: String { labels[ServiceLabel.projectFolder] ?? "" }

@@ -24,6 +24,12 @@ extension ImageStore {
         }
         do {
             var own = try await read(question, engine)
+            if question.needsPulledBuilds, own.origin != .silent, let digest = question.name.digest,
+                let image = try? await engine.image("\(question.name.tagged)@\(digest)")
+            {
+                // Nodes can still pull an image that cannot be exported.
+                own.pulledBuilds = (try? await builds(of: image, engine)) ?? []
+            }
             if question.lacksDigest, !question.isLocal, own.origin != .silent {
                 own.registryDigest = await engine.registryDigest(
                     of: question.name.tagged,
@@ -69,6 +75,20 @@ extension ImageStore {
             )
         }
         let origin = try await origin(of: image, as: name, engine)
+        let builds = try await builds(of: image, engine)
+        guard builds.isEmpty else { return ManagerImage(origin, builds, created: image.created) }
+        if question.isLocal {
+            throw DockerFault(
+                409,
+                "the engine cannot export \(name.tagged), since it lacks the file of a layer, so other nodes cannot get it; use the name by which you have pulled the image"
+            )
+        }
+        let isPulled = [.registry, .traced].contains(origin)
+        return ManagerImage(isPulled ? .registry : .missing, [], created: image.created)
+    }
+
+    private func builds(of image: EngineImage, _ engine: EngineClient) async throws -> [ImageBuild]
+    {
         var builds: [ImageBuild] = []
         for variant in [nil] + image.variants {
             var own = image
@@ -84,15 +104,7 @@ extension ImageStore {
                 builds.append(build)
             }
         }
-        guard builds.isEmpty else { return ManagerImage(origin, builds, created: image.created) }
-        if question.isLocal {
-            throw DockerFault(
-                409,
-                "the engine cannot export \(name.tagged), since it lacks the file of a layer, so other nodes cannot get it; use the name by which you have pulled the image"
-            )
-        }
-        let isPulled = [.registry, .traced].contains(origin)
-        return ManagerImage(isPulled ? .registry : .missing, [], created: image.created)
+        return builds
     }
 
     private func origin(

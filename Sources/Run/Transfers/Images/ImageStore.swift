@@ -38,6 +38,7 @@ package final class ImageStore: Sendable {
 
     let notes = Watched(Notes())
     let keeper = Mutex(BuildKeeper())
+    let pulls = Mutex(PullFallback())
     private let platform: Platform
     private let facts = Mutex<[String: Facts]>([:])
     private let names = Mutex<[String]>([])
@@ -69,7 +70,7 @@ package final class ImageStore: Sendable {
             ? ImageBuild.digest(in: "sha256:\(tag.split(separator: ":").last ?? "")") : nil
     }
 
-    private var architectures: [String] { Architectures.runnable(on: platform.architecture) }
+    var architectures: [String] { Architectures.runnable(on: platform.architecture) }
 
     /// Whether a prune has to keep an image with this tag.
     package func spares(tag: String) -> Bool {
@@ -98,10 +99,7 @@ package final class ImageStore: Sendable {
             )
         }
         // Never the spec's name, which the next build may take at any time.
-        if notes.value.progress[build.digest] == nil, let id = try await find(build, engine) {
-            let tag = Self.tag(of: build, named: spec.image)
-            return try await engine.image(tag) == nil ? id : tag
-        }
+        if let name = try await reference(to: build, named: spec.image, engine) { return name }
         let note = notes.value[build]
         // The engine is asked again when there is news, and once a second.
         _ = await notes.first(within: .seconds(1)) { $0[build] == note ? nil : true }
@@ -109,6 +107,18 @@ package final class ImageStore: Sendable {
             notes.value[build]?.description
                 ?? "waiting for a copy of \(spec.image) from another node"
         )
+    }
+
+    /// Nil until the node has all of the build.
+    func reference(
+        to build: ImageBuild,
+        named name: String,
+        _ engine: EngineClient
+    ) async throws -> String? {
+        guard notes.value.progress[build.digest] == nil, let id = try await find(build, engine)
+        else { return nil }
+        let tag = Self.tag(of: build, named: name)
+        return try await engine.image(tag) == nil ? id : tag
     }
 
     private func hasOwn(_ name: String, _ engine: EngineClient) async throws -> Bool {
@@ -201,6 +211,7 @@ package final class ImageStore: Sendable {
         _ order: ImageCourier.Survey,
         _ engine: EngineClient
     ) async throws -> ImageCourier.Stock {
+        pulls.withLock { $0.take(order) }
         notes.change { $0.obstacles = order.obstacles }
         let listed = try await engine.images()
         let ids = Set(listed.map(\.id))

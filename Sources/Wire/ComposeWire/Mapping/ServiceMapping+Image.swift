@@ -35,7 +35,7 @@ extension ServiceMapping {
             }
         } else {
             choosePull(policy)
-            pinImage()
+            pinImage(mayPull: policy != "never")
         }
         if json["entrypoint"] == [] {
             // A swarm takes an empty list for none, and this form also clears the image's command.
@@ -93,7 +93,7 @@ extension ServiceMapping {
         }
     }
 
-    private func pinImage() {
+    private func pinImage(mayPull: Bool) {
         let (wanted, policy) = (ImageName(imageName), label(ServiceLabel.image))
         // A prune may have removed the image here while it runs elsewhere.
         if let old, image.map({ old.runs($0, named: imageName) }) ?? old.hasImage(named: imageName)
@@ -108,7 +108,7 @@ extension ServiceMapping {
         let digest = image["RepoDigests"].texts.map(ImageName.init).first {
             $0.repository == wanted.repository
         }?.digest
-        if let digest, around.pullable.contains(imageName) || policy == "pull" {
+        if let digest, mayPull && around.pullable.contains(imageName) || policy == "pull" {
             json["image"] = .string("\(imageName)@\(digest)")
         } else {
             set(label: ServiceLabel.image, to: policy ?? "local")

@@ -12,6 +12,8 @@ package struct ImageQuestion: Hashable, Sendable {
     /// Whether the service has a digest that the request lacks, and its stored credentials.
     package let lacksDigest: Bool
     package let storedAuth: String?
+    /// Whether the service has to record the builds of an image that nodes pull.
+    package let needsPulledBuilds: Bool
 
     /// Returns nil if the answer to the request does not depend on the manager's images.
     package init?(_ request: DockerRequest, in state: ClusterState) {
@@ -35,6 +37,9 @@ package struct ImageQuestion: Hashable, Sendable {
         if isScaling, before?.build == nil { return nil }
         lacksDigest = before?.image.hasPrefix(image + "@") == true
         storedAuth = before?.registryAuth
+        needsPulledBuilds =
+            spec.annotations.isProject && state.rulesVersion >= .projects
+            && (before?.image != image || old?.spec.annotations.pulledBuilds == [])
         (name, isLocal) = (ImageName(image), spec.annotations.labels[ServiceLabel.image] == "local")
     }
 }
@@ -89,6 +94,10 @@ struct BuildRequest {
         guard var container = spec.task.container, call.request.parameter("rollback") != "previous"
         else { return ([], []) }
         defer { spec.task.runtime = .container(container) }
+        let known =
+            old?.spec.task.container?.image == container.image
+            ? old?.spec.annotations.pulledBuilds ?? [] : []
+        spec.annotations.pulledBuilds = known.isEmpty ? call.node.image?.pulledBuilds ?? [] : known
         let label = spec.annotations.labels[ServiceLabel.image]
         let policy = label.flatMap(BuildChoice.Policy.init)
         if label != nil, policy == nil {
