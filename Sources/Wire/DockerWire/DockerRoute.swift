@@ -12,6 +12,7 @@ package enum DockerRoute: Hashable, Sendable {
     case exec(String, ExecAction)
     case image(ImageAction)
     case commit, diskUsage, pruneVolumes
+    case removeVolume(String)
     /// A step of `waggle import`, below `importPrefix`.
     case importing(String)
     /// Any other route of the container engine.
@@ -93,6 +94,7 @@ package enum DockerRoute: Hashable, Sendable {
         case ("POST", "commit", "", ""): self = .commit
         case ("GET", "system", "df", ""): self = .diskUsage
         case ("POST", "volumes", "prune", ""): self = .pruneVolumes
+        case ("DELETE", "volumes", _, ""): self = .removeVolume(name)
         case ("POST", "networks", "create", ""): self = .createNetwork
         case ("POST", "networks", _, "connect"): self = .connect(network: name, isConnecting: true)
         case ("POST", "networks", _, "disconnect"):
@@ -133,7 +135,7 @@ package enum DockerRoute: Hashable, Sendable {
         // An image is sent faster if its chunks are not parsed and written again.
         case .image(.save): .raw
         case .container(_, .copyIn), .container(_, .copyOut): .streamed
-        case .exec, .image, .commit, .diskUsage, .pruneVolumes, .other:
+        case .exec, .image, .commit, .diskUsage, .pruneVolumes, .removeVolume, .other:
             hasUpgrade ? .raw : .streamed
         case .ping, .version, .info, .events, .swarm, .connect, .createNetwork, .container,
             .listContainers, .createContainer, .pruneContainers, .importing:

@@ -148,6 +148,8 @@ package struct Welcome: Hashable, Sendable {
     package var level = NodeLevel.first
     /// The volumes that a prune has to keep; see `VolumeNames`.
     package var volumes: [String] = []
+    /// The homes of projects' volumes.
+    package var projectVolumes: [ProjectVolume] = []
 
     package init() {}
 }

@@ -8,6 +8,7 @@ extension Welcome {
         }
         level = .current
         volumes = VolumeNames.fitted(state.volumeSources)
+        projectVolumes = state.projectVolumes
         period = NodeWatch.period(state)
         guard let cluster = state.cluster?.value else { return }
         keys = cluster.keys

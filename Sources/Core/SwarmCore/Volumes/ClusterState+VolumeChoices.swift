@@ -210,6 +210,9 @@ extension ClusterState {
             // A pin goes where the data goes.
             let pins = volumes[use.name, use.node]?.pins ?? []
             volumes[record.name, record.node]?.add(pins)
+            if let project = volumes[use.name, use.node]?.project, project != "" {
+                volumes[record.name, record.node]?.project = project
+            }
             // One that its constraints keep from that node would wait without end.
             let judge = findService(named: use.slot.service).map { PlacementCheck($0.value.spec) }
             let fits = node(record.node).flatMap { judge?.fits($0) } ?? true

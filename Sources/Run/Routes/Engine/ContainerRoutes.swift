@@ -102,10 +102,14 @@ final class ContainerRoutes: Sendable {
         case .container(let name, .inspect): return await inspect(name, request, proxy)
         case .diskUsage: return await usage(request, proxy)
         case .pruneVolumes: return try await swarm.pruneVolumes(request)
+        case .removeVolume(let name):
+            try await VolumeGuard(swarm: swarm, proxy: proxy).checkRemoval(of: name)
+            return nil
         case .image(.prune): return try await swarm.pruneImages(request, proxy)
         case .pruneContainers: return try await proxy.prune(request.docker)
         case .createContainer:
             guard let body = Self.creation(request) else { return nil }
+            try await VolumeGuard(swarm: swarm, proxy: proxy).checkCreation(body)
             return try await standalone?.create(body, request)
         case .container(let name, .start), .container(let name, .restart):
             guard let container = await proxy.inspect(name) else { return nil }

@@ -28,7 +28,10 @@ package struct LocalVolume: Sendable {
     let folder: String
 
     /// Reads the engine's description of a volume.
-    package init(_ json: JSONValue, of engine: EngineClient) {
+    package init(_ json: JSONValue, of engine: EngineClient) { self.init(json, engine.settings) }
+
+    /// The same without a connection to the engine.
+    package init(_ json: JSONValue, _ settings: EngineSettings) {
         name = json["Name"]?.stringValue ?? ""
         labels = Dictionary(
             (json["Labels"]?.objectValue ?? []).map { ($0.key, $0.value.stringValue ?? "") }
@@ -40,7 +43,7 @@ package struct LocalVolume: Sendable {
         let point = json["Mountpoint"]?.stringValue ?? ""
         folder =
             isLocal && point.hasSuffix("/_data")
-            ? engine.settings.root.ownPath(of: String(point.dropLast("/_data".count))) : ""
+            ? settings.root.ownPath(of: String(point.dropLast("/_data".count))) : ""
         isPlain = folder != "" && json["Options"]?.objectValue?.isEmpty != false
     }
 

@@ -143,6 +143,21 @@ extension Welcome: WireMessage {
         coder.flag(8, &wantsRenewal)
         coder.number(9, &level.number)
         coder.texts(10, &volumes)
+        coder.messages(11, &projectVolumes)
+    }
+}
+
+extension ProjectVolume: WireMessage {
+    package static var empty: Self { Self() }
+
+    package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
+        coder.text(1, &name)
+        coder.text(2, &project)
+        coder.id(3, &node)
+        coder.text(4, &hostname)
+        coder.message(5, &mark)
+        coder.text(6, &task)
+        coder.flag(7, &isDeployed)
     }
 }
 

@@ -64,6 +64,7 @@ extension VolumeRecord: WireMessage {
         coder.texts(12, &globalWriters)
         coder.flag(13, &isAccepted)
         coder.time(14, &aliveAfter)
+        coder.text(15, &project)
     }
 }
 

@@ -125,6 +125,7 @@ extension ClusterState {
     }
 
     private mutating func writeSpec(_ new: Service, over old: Shared<Service>, _ stamp: Stamp) {
+        noteProject(of: old.value)
         write(new, over: old, stamp)
         // A label replaces no task.
         if VolumePolicy(new.spec.annotations.labels)
@@ -175,6 +176,7 @@ extension ClusterState {
         guard let old = services[id], !old.value.isPendingDelete else {
             throw .missing("service", id)
         }
+        noteProject(of: old.value)
         guard hasTasks(id) else {
             erase(old, stamp)
             return
