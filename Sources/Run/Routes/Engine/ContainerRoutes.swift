@@ -109,6 +109,14 @@ final class ContainerRoutes: Sendable {
         case .pruneContainers: return try await proxy.prune(request.docker)
         case .createContainer:
             guard let body = Self.creation(request) else { return nil }
+            if swarm.member != nil,
+                body["Labels"]?[ContainerLabel.task]?.stringValue?.isEmpty == false
+            {
+                throw DockerFault(
+                    403,
+                    "a copy of a task's container would run beside the task; change its service with 'waggle deploy' or 'docker service update'"
+                )
+            }
             try await VolumeGuard(swarm: swarm, proxy: proxy).checkCreation(body)
             return try await standalone?.create(body, request)
         case .container(let name, .start), .container(let name, .restart):
