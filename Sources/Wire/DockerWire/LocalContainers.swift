@@ -65,7 +65,7 @@ package struct LocalContainers: Sendable {
 
 extension JSONValue {
     /// A container, listed or inspected, as its user has described it.
-    var restored: JSONValue {
+    package var restored: JSONValue {
         var container = SocketMounts.restore(GateLabel.restore(self))
         guard let name = containerLabels?[ContainerLabel.imageName] else { return container }
         container["Labels"]?[ContainerLabel.imageName] = nil

@@ -15,8 +15,15 @@ package final class NodeVolumes: Sendable {
 
     /// Checks a task's volumes, before its container is created and again before it starts.
     ///
-    /// Throws: `TaskNotReady` if one of them is not the expected one, or cannot be read.
+    /// Throws: `TaskNotReady` if one of them is not the expected one, has another writer, or cannot be read.
     package func check(_ task: SwarmTask, _ engine: EngineClient) async throws {
+        if let writer = VolumeWriter(task.template.value, task: task) {
+            let rivals: [RivalContainer]
+            do { rivals = try await engine.rivals(of: [writer]) } catch {
+                throw TaskNotReady("cannot check who writes to its volumes: \(error)")
+            }
+            if let rival = rivals.first { throw TaskNotReady(rival.text(on: "its node")) }
+        }
         for claim in task.volumes {
             let verdict: VolumeClaim.Verdict
             do {
