@@ -31,6 +31,19 @@ extension ServiceRoutes {
         )
     }
 
+    /// Tells the managers that a deploy has sent all its changes; the body is a `DeployEnd`.
+    package func finishDeploy(_ body: [UInt8]) async throws {
+        guard let end = try? DeployEnd(callBytes: body) else {
+            throw DockerFault(400, "expected the services and the version of a deploy")
+        }
+        let commands = try await state(isWriting: true).commands(toFinish: end)
+        if commands.isEmpty { return }
+        let outcomes = try await swarm.manager?.propose(commands, mayUseReservedDisk: false)
+        if let rejection = outcomes?.compactMap(\.rejection).first {
+            throw DockerFault(503, rejection.message)
+        }
+    }
+
     /// Whether other nodes can pull this manager's image of a name.
     package func origin(ofImage name: String) async throws -> JSONValue {
         try await swarm.node().checkManager()

@@ -46,8 +46,9 @@ extension ClusterState {
     /// When a deploy that changed a service at `start` has probably sent all its changes.
     ///
     /// `docker stack deploy` sends them one by one, in any order, and nothing marks its end. Returns
-    /// nil if each service that this one waits for has got new tasks since.
+    /// nil if each service that this one waits for has got new tasks since, or `waggle deploy` has finished.
     func endOfDeploy(of service: Service, since start: Timestamp) -> Timestamp? {
+        if service.history?.isFinished == true { return nil }
         let annotations = service.spec.annotations
         let isKnown = annotations.dependencies.allSatisfy { name in
             self.service(named: name).map {

@@ -17,6 +17,8 @@ package enum Command: Hashable, Sendable {
     indirect case updateService(ServiceID, Version, ServiceSpec)
     case rollBackService(ServiceID, Version)
     case removeService(ServiceID)
+    /// The deploy that has written the service has sent all its changes; `restarts` replaces its tasks.
+    case finishDeploy(ServiceID, restarts: Bool)
     /// Whether to spread the service's tasks over the nodes again. The leader clears the request
     /// when it is done.
     case rebalance(ServiceID, isWanted: Bool)

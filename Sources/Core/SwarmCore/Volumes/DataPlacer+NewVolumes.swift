@@ -296,7 +296,7 @@ extension DataPlacer {
 
     private func awaitsDeploy(_ user: VolumeUser, _ turn: inout Turn) -> Bool {
         let service = user.service.value
-        guard service.spec.annotations.stack != "",
+        guard service.spec.annotations.stack != "", service.history?.isFinished != true,
             turn.time < service.meta.createdAt.endOfDeploy(after: turn.time)
         else { return false }
         let deploy = turn.lastDeploy(of: service.spec.annotations.stack)

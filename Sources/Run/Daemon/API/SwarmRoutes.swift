@@ -100,6 +100,9 @@ struct SwarmRoutes: Sendable {
             return .json(
                 try await ServiceRoutes(swarm: swarm).rollouts(ofStack: parameter("stack"))
             )
+        case ("deploys/finish", "POST"):
+            try await ServiceRoutes(swarm: swarm).finishDeploy(request.body)
+            return .done
         case ("origin", "GET"):
             return .json(try await ServiceRoutes(swarm: swarm).origin(ofImage: parameter("image")))
         case ("jobs", "GET"): return .json(try await ServiceRoutes(swarm: swarm).jobs())
@@ -132,7 +135,8 @@ struct SwarmRoutes: Sendable {
             ("rollouts", _), ("origin", _):
             return RouteError.method(request.method, allowed: ["GET", "HEAD"]).response
         case ("restore", _), ("reconnect", _), ("jobs/run", _), ("rebalance", _),
-            ("volumes/move", _), ("volumes/accept", _), ("volumes/unpin", _), ("query", _):
+            ("volumes/move", _), ("volumes/accept", _), ("volumes/unpin", _), ("query", _),
+            ("deploys/finish", _):
             return RouteError.method(request.method, allowed: ["POST"]).response
         default: return RouteError.notFound(request.path).response
         }

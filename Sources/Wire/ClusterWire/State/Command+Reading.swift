@@ -83,6 +83,7 @@ extension CommandRecord {
 
     private func serviceCommand(_ kind: Kind) -> Command? {
         switch kind {
+        case .finishDeploy: return .finishDeploy(id.cast(), restarts: isForced)
         case .setPreviousSpec: return serviceSpec.last.map { .setPreviousSpec(id.cast(), $0) }
         case .createService: return serviceSpec.last.map { .createService(id.cast(), $0) }
         case .updateService:

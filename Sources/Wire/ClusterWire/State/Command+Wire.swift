@@ -56,6 +56,9 @@ extension Command {
 
     private func fillServices(_ record: inout CommandRecord) {
         switch self {
+        case .finishDeploy(let id, let restarts):
+            record.begin(.finishDeploy, id)
+            record.isForced = restarts
         case .setPreviousSpec(let id, let spec):
             record.begin(.setPreviousSpec, id)
             record.serviceSpec = [spec]

@@ -57,6 +57,7 @@ package struct CommandRecord: WireMessage {
         case setLostBuilds
         case setPreviousSpec
         case setCalendar
+        case finishDeploy
     }
 
     var kind: UInt64 = 0

@@ -86,6 +86,7 @@ extension ServiceHistory: WireMessage {
         coder.time(3, &writtenAt)
         coder.time(4, &imageSince)
         coder.ids(5, &missing)
+        coder.flag(6, &isFinished)
     }
 }
 

@@ -11,6 +11,8 @@ package struct ServiceHistory: Hashable, Sendable {
     package var imageSince: Timestamp?
     /// The older services of its stack that mount one of its volumes, and were in no deploy with it.
     package var missing: [ServiceID] = []
+    /// Whether `waggle deploy` has said that the last deploy has sent all its changes.
+    package var isFinished = false
 
     /// The history of a service that is older than rules 7.
     package init() {}
@@ -24,12 +26,12 @@ extension Timestamp {
 }
 
 extension ClusterState {
-    /// The latest deploy of a stack, and its last write.
+    /// The latest deploy of a stack, and its last write; nil if it is known to have ended.
     func lastDeploy(of stack: String) -> (start: Timestamp, last: Timestamp)? {
         let newest = services(inStack: stack).compactMap(\.value.history).max {
             $0.writtenAt < $1.writtenAt
         }
-        return newest.map { ($0.lastDeploy, $0.writtenAt) }
+        return newest.flatMap { $0.isFinished ? nil : ($0.lastDeploy, $0.writtenAt) }
     }
 
     private func services(inStack stack: String) -> [Shared<Service>] {
@@ -48,6 +50,7 @@ extension ClusterState {
             stamp.time < $0.start.endOfDeploy(after: $0.last) ? $0.start : nil
         }
         (history.lastDeploy, history.writtenAt) = (open ?? stamp.time, stamp.time)
+        history.isFinished = false
         if isNew { (history.firstDeploy, history.imageSince) = (history.lastDeploy, stamp.time) }
         let own = Set(isNew ? LocalMounts(service.spec).volumes : [])
         let wasMissing = Set(history.missing)

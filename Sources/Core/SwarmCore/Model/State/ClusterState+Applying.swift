@@ -141,6 +141,8 @@ extension ClusterState {
         case .setCalendar(let step): try setCalendar(step, stamp)
         case .expectNodes(let formers): try expect(formers, stamp)
         case .resumeService(let id, let tasks, let ports): try resume(id, tasks, ports, stamp)
+        case .finishDeploy(let id, let restarts):
+            try finishDeploy(of: id, restarts: restarts, stamp)
         case .setPreviousSpec(let id, let spec): try setPreviousSpec(of: id, spec, stamp)
         case .setUpdateStatus(let id, let status): try setUpdateStatus(id, status, stamp)
         case .revertUpdate(let id, let version, let why): try revert(id, version, why, stamp)
