@@ -16,6 +16,7 @@ struct CallFormatTests {
         "task-head": TaskCall.Head.self, "question": LocalResolvers.Question.self,
         "explained": LocalResolvers.Explained.self, "doctor-ready": NodeExaminer.Ready.self,
         "doctor-order": NodeExaminer.Order.self, "examination": Examination.self,
+        "inspection": DataInspection.self, "inspection-answer": DataInspection.Answer.self,
     ]
 
     private func sorted(_ json: [UInt8]) throws -> String {

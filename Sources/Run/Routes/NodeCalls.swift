@@ -29,6 +29,11 @@ extension NodeRuntime {
         case .node(_, .volumeSurvey):
             let (parts, engine) = try connectedParts()
             try await parts.volumes.serveSurvey(call, engine)
+        case .node(_, .inspection):
+            let (_, engine) = try connectedParts()
+            try await call.accept()
+            let question: DataInspection = try await call.readMessage()
+            try await call.writeMessage(try await question.answer(by: engine))
         case .node(_, .move):
             let (parts, engine) = try connectedParts()
             try await parts.volumes.serveMove(call, engine)

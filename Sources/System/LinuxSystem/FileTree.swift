@@ -14,6 +14,9 @@ package struct FileTree: Sendable {
 
     package init(_ path: String) { root = (path + "/.").utf8.map { CChar(truncatingIfNeeded: $0) } }
 
+    /// A tree of one file, which is no link.
+    package init(file path: String) { root = path.utf8.map { CChar(truncatingIfNeeded: $0) } }
+
     /// The size of a tree.
     package struct Size: Sendable {
         /// What its files take, without their holes.
@@ -90,6 +93,23 @@ package struct FileTree: Sendable {
             }
             guard kind == S_IFREG, first == nil else { return true }
             return try Self.describe(contentsOf: path, size: status.st_size, &buffer, to: take)
+        }
+    }
+
+    /// Like `describe`, with only the names, kinds and contents, which any program's copy keeps.
+    package func describeContents(to take: (Span<UInt8>) -> Bool) throws(SystemError) {
+        var buffer = [UInt8](repeating: 0, count: Self.partBytes)
+        try walk { path, status, _ throws(SystemError) in
+            let kind = status.st_mode & S_IFMT
+            let size = kind == S_IFREG ? status.st_size : 0
+            let count = kind == S_IFLNK ? unsafe readlink(path, &buffer, Self.partBytes) : 0
+            if count < 0 { throw Self.error("readlink", path) }
+            var head = path.dropFirst(root.count).map { UInt8(truncatingIfNeeded: $0) }
+            head += "\(kind) \(size) ".utf8
+            head += buffer.prefix(count)
+            guard take(head.span) else { return false }
+            if size == 0 { return true }
+            return try Self.describe(contentsOf: path, size: size, &buffer, to: take)
         }
     }
 

@@ -38,6 +38,8 @@ package enum CallRequest: Hashable, Sendable {
         case volumeSurvey = 6
         /// One end of `waggle volume move`.
         case move = 7
+        /// A `DataInspection`.
+        case inspection = 8
     }
 
     /// The node that has to answer; nil for a task without one.

@@ -38,11 +38,19 @@ private struct TreeDigest {
 extension LocalVolume {
     /// Reads a directory again, without `tar`; equal trees have equal digests.
     static func digest(of path: String, for order: MoveEnd.Order? = nil) async throws -> [UInt8] {
+        try await digest(for: order) { try FileTree(path).describe(to: $0) }
+    }
+
+    /// The digest of the parts that `describe` passes on.
+    static func digest(
+        for order: MoveEnd.Order? = nil,
+        by describe: @escaping @Sendable ((Span<UInt8>) -> Bool) throws -> Void
+    ) async throws -> [UInt8] {
         let isCancelled = Watched(false)
         let digest = try await withTaskCancellationHandler {
             try await onThread { () throws -> [UInt8] in
                 var digest = TreeDigest(for: order)
-                try FileTree(path).describe { part in
+                try describe { part in
                     digest.add(part)
                     return !isCancelled.value
                 }

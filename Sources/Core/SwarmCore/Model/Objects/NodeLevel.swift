@@ -18,7 +18,9 @@ package struct NodeLevel: Hashable, Comparable, Sendable {
     package static let marks = NodeLevel(6)
     /// `waggle.security`, `waggle.balance`, `waggle.drain`, and `:started` in `waggle.after`.
     package static let projects = NodeLevel(7)
-    package static let current = projects
+    /// Answers to a `DataInspection`.
+    package static let inspections = NodeLevel(8)
+    package static let current = inspections
 
     package var number: UInt32
 
