@@ -140,6 +140,7 @@ extension SwarmWorld {
                 }
                 post(.proposed(change.step, known ?? .unknown("no leader")))
             }
+        case .inspect(let questions): inspect(questions, by: manager) { post(.inspected($0)) }
         case .hangUp: move.isOpen = false
         case .say(let text): note("move: \(text)")
         case .done(let error):

@@ -104,6 +104,7 @@ struct MoveTests {
         }
         while let output = mover.next() {
             switch output {
+            case .inspect: Issue.record("only a take-over compares folders")
             case .ask(let node, let request):
                 mover.handle(.replied([try reply(of: node, to: request)]), at: .zero)
             case .copy(let name, let from, let to):
@@ -151,6 +152,7 @@ struct MoveTests {
         facts.volumes["data"]?.bytes = 100
         while let output = mover.next() {
             switch output {
+            case .inspect: Issue.record("only a take-over compares folders")
             case .ask(let node, let request):
                 _ = ends[node, default: MoveEnd()].measures(for: request)
                 let plan = try ends[node, default: MoveEnd()].plan(

@@ -66,7 +66,9 @@ struct ServiceJudge {
     }
 
     private mutating func shortTasks(of service: Service) -> [Shortfall] {
-        guard let mode = service.spec.mode, mode != .replicated(replicas: 0) else { return [] }
+        guard let mode = service.spec.mode, mode != .replicated(replicas: 0),
+            !state.isTakenOver(service)
+        else { return [] }
         let iteration = service.jobStatus?.iteration ?? .zero
         let rows = state.sharedTasks(of: service.id).filter {
             $0.value.desired != .remove

@@ -78,6 +78,11 @@ package struct Orchestrator: Sendable {
                 }
             case .volume(let event):
                 if event.value.name != "" { changedVolumes.insert(event.value.name) }
+                if event.value.name == "", let name = event.value.slot?.service,
+                    let service = state.findService(named: name)
+                {
+                    dirty.insert(service.value.id)
+                }
             case .cluster(let step) where step.old?.value.calendar != step.new?.value.calendar:
                 for (id, service) in state.services where service.value.spec.mode?.isJob == true {
                     dirty.insert(id)

@@ -78,6 +78,10 @@ struct ServicePlan {
         for row in rows {
             if row.value.desired == .remove { remove(row) } else { kept.append(row) }
         }
+        if state.isTakenOver(service) {
+            for row in kept where row.value.isStanding && !isFull { stop(row) }
+            return
+        }
         let places = TaskSlot.places(kept, byNode: isByNode)
         switch followSchedule(places) ? service.spec.mode : nil {
         case .replicated(let replicas): planSlots(places, replicas)

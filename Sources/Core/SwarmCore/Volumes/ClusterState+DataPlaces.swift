@@ -8,6 +8,12 @@ extension ClusterState {
         _ user: VolumeUser
     ) -> [NodeID] {
         if let use {
+            // A project's constraint says where its folders are.
+            if rulesVersion >= .projects, mount.name.first == "/", !mount.isWritten,
+                user.service.value.spec.tiedNode != nil
+            {
+                return []
+            }
             let own = volumes[use.name, use.node]
             if use.isHeld || own?.mark.kind != .remote && (mount.isOwner || use.data != 0) {
                 return [use.node]

@@ -207,7 +207,7 @@ extension ClusterState {
     }
 
     /// Removes a use with its pin, and with the last one its record; a mark on the disk brings that back.
-    private mutating func forget(_ use: VolumeUse, _ stamp: Stamp) {
+    mutating func forget(_ use: VolumeUse, _ stamp: Stamp) {
         volumes.remove(use)
         let others = volumes.uses(of: use.name, on: use.node, limit: 1)
         if let record = volumes[use.name, use.node],

@@ -33,6 +33,8 @@ package struct VolumeChange: Hashable, Sendable {
     /// For `surveyed`, see `VolumeTable.Common`; for `report`, see `VolumeRecord.aliveAfter`.
     package var time = Timestamp.zero
     package var silentNodes: [NodeID] = []
+    /// For `begin`; `slot` then names the project.
+    package var takeOver: TakeOver?
 
     /// Takes what the step needs.
     package init(

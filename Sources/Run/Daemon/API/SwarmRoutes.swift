@@ -34,6 +34,9 @@ struct SwarmRoutes: Sendable {
                 rest.path.removeFirst(Self.prefix.count + 1)
                 return .whole(try await plans.answer(rest))
             }
+            if request.method == "POST", request.path == Self.prefix + ["deploys", "take-over"] {
+                return try await ServiceRoutes(swarm: swarm).takeOver(request.body)
+            }
             guard request.method == "POST", request.path == Self.prefix + ["volumes", "move"] else {
                 return .whole(try await respond(request, input))
             }
@@ -136,7 +139,7 @@ struct SwarmRoutes: Sendable {
             return RouteError.method(request.method, allowed: ["GET", "HEAD"]).response
         case ("restore", _), ("reconnect", _), ("jobs/run", _), ("rebalance", _),
             ("volumes/move", _), ("volumes/accept", _), ("volumes/unpin", _), ("query", _),
-            ("deploys/finish", _):
+            ("deploys/finish", _), ("deploys/take-over", _):
             return RouteError.method(request.method, allowed: ["POST"]).response
         default: return RouteError.notFound(request.path).response
         }

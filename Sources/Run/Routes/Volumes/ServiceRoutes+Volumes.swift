@@ -101,7 +101,7 @@ extension ServiceRoutes {
         replaces: Bool
     ) async throws -> APIAnswer {
         let state = try await state(isWriting: true)
-        guard let manager = swarm.manager else { throw DockerFault.noLeader }
+
         let (key, target) = (try state.serviceSlot(named: task), try state.moveTarget(named: node))
         let change = VolumeChange(
             copies ? .begin : .choose,
@@ -109,6 +109,28 @@ extension ServiceRoutes {
             node: target.id,
             id: KernelRandom.uint64()
         )
+        return try await move(change, replaces: replaces, in: state)
+    }
+
+    /// The same for the `TakeOver` of a plan; data that this node has in the volumes is set aside.
+    package func takeOver(_ body: [UInt8]) async throws -> APIAnswer {
+        let state = try await state(isWriting: true)
+        guard let takeOver = try? TakeOver(callBytes: body), let node = await swarm.node().id else {
+            throw DockerFault(400, "expected the take-over of a plan")
+        }
+        return try await move(
+            takeOver.change(to: node, id: KernelRandom.uint64()),
+            replaces: true,
+            in: state
+        )
+    }
+
+    private func move(
+        _ change: VolumeChange,
+        replaces: Bool,
+        in state: ClusterState
+    ) async throws -> APIAnswer {
+        guard let manager = swarm.manager else { throw DockerFault.noLeader }
         let mover: Mover
         do throws(Rejection) {
             mover = try Mover(change, replaces: replaces, in: state, at: Clock.now())

@@ -39,6 +39,10 @@ package final class MoveDriver: Sendable {
                     exchange = begin { [try await self.ask(node, request)] }
                 case .copy(let name, let source, let target):
                     exchange = begin { try await self.copy(name, source, target) }
+                case .inspect(let questions):
+                    group.addTask {
+                        self.loop.post(.inspected(await self.manager.inspect(questions)))
+                    }
                 case .propose(let change):
                     group.addTask {
                         self.loop.post(.proposed(change.step, await self.propose(change)))

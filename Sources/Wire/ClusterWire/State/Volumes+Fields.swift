@@ -110,6 +110,28 @@ extension VolumeUse: WireMessage {
     }
 }
 
+extension TakeOver: WireMessage {
+    package static var empty: Self { Self() }
+
+    package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
+        coder.text(1, &stack)
+        coder.text(2, &oldNode)
+        coder.text(3, &folder)
+        coder.texts(4, &services)
+        coder.messages(5, &paths)
+    }
+}
+
+extension TakeOver.Path: WireMessage {
+    package static var empty: Self { Self() }
+
+    package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
+        coder.text(1, &old)
+        coder.text(2, &new)
+        coder.flag(3, &isCompared)
+    }
+}
+
 extension VolumeMove: WireMessage {
     package static var empty: Self { Self(id: 0, of: .empty, to: .none) }
 
@@ -121,6 +143,7 @@ extension VolumeMove: WireMessage {
         coder.texts(5, &names)
         coder.number(6, &generation)
         coder.time(7, &until)
+        coder.message(8, &takeOver)
     }
 }
 
@@ -147,6 +170,7 @@ extension VolumeChange: WireMessage {
         coder.messages(5, &reports)
         coder.time(6, &time)
         coder.ids(7, &silentNodes)
+        coder.message(8, &takeOver)
     }
 }
 

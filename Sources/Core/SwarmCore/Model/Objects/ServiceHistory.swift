@@ -34,7 +34,7 @@ extension ClusterState {
         return newest.flatMap { $0.isFinished ? nil : ($0.lastDeploy, $0.writtenAt) }
     }
 
-    private func services(inStack stack: String) -> [Shared<Service>] {
+    func services(inStack stack: String) -> [Shared<Service>] {
         if stack == "" { return [] }
         return services.map(\.value).filter {
             $0.value.spec.annotations.stack == stack && !$0.value.isPendingDelete

@@ -13,6 +13,8 @@ package struct VolumeMove: Hashable, Sendable {
     /// That of the marks which the move writes.
     package var generation: UInt64 = 0
     package var until = Timestamp.zero
+    /// Set if a project's services go along; `slot` then names the project.
+    package var takeOver: TakeOver?
 
     /// A move without volumes.
     package init(id: UInt64, of slot: ServiceSlot, to target: NodeID) {
@@ -32,7 +34,8 @@ extension ClusterState {
         let uses = move.names.flatMap { volumes.uses(of: $0, on: move.source) }.filter {
             active($0) != nil
         }
-        return [move.slot] + Set(uses.map(\.slot)).subtracting([move.slot]).sorted()
+        let named = move.takeOver?.services.flatMap(slotsWithData) ?? [move.slot]
+        return named + Set(uses.map(\.slot)).subtracting(named).sorted()
     }
 
     /// Cancels the moves whose manager has not renewed them.
@@ -48,7 +51,9 @@ extension ClusterState {
         guard nodes[change.node] != nil else { throw .missing("node", change.node) }
         // A rejection has to leave the state as it was.
         var new = self
-        for use in try settledUses(of: change.slot, target: change.node) where use.node != .none {
+        let uses =
+            change.takeOver == nil ? try settledUses(of: change.slot, target: change.node) : []
+        for use in uses where use.node != .none {
             if let node = use.awayOn, use.isWriter, node != change.node, nodes[node] != nil,
                 volumes[use.name, node]?.mark.isBarred != true
             {
@@ -60,10 +65,14 @@ extension ClusterState {
                 new.volumes.write(use)
             }
         }
-        var move = try new.plan(change)
+        var move =
+            if let takeOver = change.takeOver { try plan(takeOver, change, stamp) } else {
+                try new.plan(change)
+            }
         move.until = stamp.time.advanced(by: VolumeMove.lease)
         self = new
         volumes.common.moves.append(move)
+        if let takeOver = move.takeOver { announce(takeOver, stamp) }
         for name in move.names {
             var target = record(of: name, on: move.target)
             if target.stage == .planned, target.mark.data == 0 {
@@ -74,13 +83,12 @@ extension ClusterState {
         }
     }
 
+    private func copied(_ slot: ServiceSlot) -> [VolumeUse] {
+        currentUses(of: slot).filter { $0.name.first != "/" && $0.node != .none && $0.data != 0 }
+    }
+
     private func plan(_ change: VolumeChange) throws(Rejection) -> VolumeMove {
         func refusal(_ text: String) -> Rejection { Rejection(.failedPrecondition, text) }
-        func copied(_ slot: ServiceSlot) -> [VolumeUse] {
-            currentUses(of: slot).filter {
-                $0.name.first != "/" && $0.node != .none && $0.data != 0
-            }
-        }
         let own = copied(change.slot)
         if own.isEmpty {
             throw refusal(
@@ -92,14 +100,27 @@ extension ClusterState {
         }
         var move = VolumeMove(id: change.id, of: change.slot, to: change.node)
         move.source = source
-        while case let names = Set(
-            slots(of: move).flatMap(copied).filter { $0.node == source }.map(\.name)
-        ), names.count > move.names.count {
+        return try completing(move)
+    }
+
+    /// The move with the volumes of all slots that go along.
+    func completing(
+        _ begun: VolumeMove,
+        without left: [String] = []
+    ) throws(Rejection) -> VolumeMove {
+        var move = begun
+        let source = move.source
+        while case let used = slots(of: move).flatMap(copied).filter({ $0.node == source }),
+            case let names = Set(move.names + used.map(\.name)).subtracting(left),
+            names.count > move.names.count
+        {
             move.names = names.sorted()
         }
         move.generation = move.names.map(volumes.nextGeneration).max() ?? 1
         for name in move.names { try checkNoMove(of: name, on: [source, move.target]) }
-        if let why = obstacle(toCopying: move) ?? obstacle(toFollowing: move) { throw refusal(why) }
+        if let why = obstacle(toCopying: move) ?? obstacle(toFollowing: move) {
+            throw Rejection(.failedPrecondition, why)
+        }
         return move
     }
 
@@ -125,7 +146,7 @@ extension ClusterState {
             }
         }
         for id in [move.source, move.target] {
-            let hostname = record(of: move.names[0], on: id).hostname
+            let hostname = record(of: move.names.first ?? "", on: id).hostname
             guard let node = nodes[id]?.value, node.status.state == .ready else {
                 return "\(hostname) is not ready; \(Self.noCopyAdvice)"
             }
@@ -138,7 +159,8 @@ extension ClusterState {
         let slots = slots(of: move)
         for slot in slots {
             var lacks = lacks(of: move.target, for: slot)
-            if slot != move.slot,
+            let isNamed = move.takeOver?.services.contains(slot.service) ?? (slot == move.slot)
+            if !isNamed,
                 let bind = volumeUser(named: slot.service)?.sources.first(where: {
                     $0.isWritten && $0.name.first == "/"
                 })
@@ -149,13 +171,15 @@ extension ClusterState {
                 lacks.append("\(lost)")
             }
             if lacks.isEmpty { continue }
-            let role = slot == move.slot ? "" : ", which uses the same volume"
+            let role = isNamed ? "" : ", which uses the same volume"
             return
                 "\(hostname(of: move.target)) cannot run \(name(of: slot))\(role): \(lacks.joined(separator: ", "))"
         }
         for node in [move.source, move.target] {
             for task in liveTasks(mounting: move.names, on: node)
-            where task.isStanding && !slots.contains(task.serviceSlot) {
+            where task.isStanding && !slots.contains(task.serviceSlot)
+                && move.takeOver?.services.contains(task.serviceSlot.service) != true
+            {
                 // A reader that has started before the first writer has no use yet.
                 if task.slot > 0, let user = volumeUser(of: task), user.policy != .anywhere,
                     !user.sources.contains(where: \.isOwner),
@@ -178,21 +202,31 @@ extension ClusterState {
             )
         }
         let move = volumes.common.moves[place]
+        // A take-over from a removed node copies nothing.
+        let ends =
+            move.names.isEmpty && nodes[move.source] == nil
+            ? [move.target] : [move.source, move.target]
         if change.step != .cancel,
-            let lost = [move.source, move.target].first(where: {
+            let lost = ends.first(where: {
                 nodes[$0]?.value.status.state ?? .down == .down
             })
         {
             throw Rejection(.failedPrecondition, "\(hostname(of: lost)) is down")
         }
         volumes.common.moves[place].until = stamp.time.advanced(by: VolumeMove.lease)
-        if change.step == .finish { moveBindMounts(of: move, stamp) }
+        if change.step == .finish {
+            if let takeOver = move.takeOver { moveSpecs(of: takeOver, to: move.target, stamp) }
+            moveBindMounts(of: move, stamp)
+        }
         if change.step == .finish || change.step == .cancel {
             volumes.common.moves.remove(at: place)
         }
         for name in move.names where change.step != .renew {
             advance(name, of: move, by: change.step, stamp)
         }
+        guard let takeOver = move.takeOver else { return }
+        if change.step == .finish { leaveSource(of: takeOver, move, stamp) }
+        if change.step == .cancel { announce(takeOver, stamp) }
     }
 
     private mutating func advance(
@@ -244,7 +278,8 @@ extension ClusterState {
 
     /// The target has checked that it has the same paths.
     private mutating func moveBindMounts(of move: VolumeMove, _ stamp: Stamp) {
-        for use in slots(of: move).flatMap(currentUses) where use.name.first == "/" {
+        for use in slots(of: move).flatMap(currentUses)
+        where use.name.first == "/" && move.takeOver?.services.contains(use.slot.service) != true {
             settle(use, on: move.target, leaving: .earlier, id: move.id, stamp)
         }
     }

@@ -14,6 +14,8 @@ package struct Mover: Engine, Sendable {
         case state(ClusterState)
         /// The reply to `ask`, or those of source and target to `copy`.
         case replied([MoveEnd.Reply])
+        /// Without the nodes that have not answered.
+        case inspected([NodeID: DataInspection.Answer])
         /// A call has failed at this node.
         case failed(NodeID, String)
         /// This many more bytes of a copy have passed.
@@ -30,9 +32,10 @@ package struct Mover: Engine, Sendable {
         case unknown(String)
     }
 
-    /// `ask`, `copy` and `propose` need their results as inputs.
+    /// `ask`, `inspect`, `copy` and `propose` need their results as inputs.
     package enum Output: Hashable, Sendable {
         case ask(NodeID, MoveEnd.Request)
+        case inspect([NodeID: DataInspection])
         /// Let one end send a volume and the other one receive it.
         case copy(String, from: NodeID, to: NodeID)
         case propose(VolumeChange)
@@ -47,7 +50,7 @@ package struct Mover: Engine, Sendable {
     package enum WakeReason: Hashable, Sendable { case due }
 
     private enum Step: Hashable {
-        case offer, prepare, stop, install, confirm, start
+        case offer, prepare, stop, compare, install, confirm, start
         case copy(String)
         case log(VolumeChange.Step)
     }
@@ -88,10 +91,18 @@ package struct Mover: Engine, Sendable {
         (self.state, self.replaces) = (state, replaces)
         let isOld = state.rulesVersion < .volumes && change.step == .choose
         if isOld { _ = try state.home(for: HomeChange(.set, change.slot, to: change.node)) }
+        if change.takeOver == nil,
+            let tied = state.service(named: change.slot.service)?.spec.tiedNode, tied != change.node
+        {
+            throw Rejection(
+                .failedPrecondition,
+                "\(change.slot.service) stays on the node that has deployed its project; run 'waggle deploy --take-over' on \(state.hostname(of: change.node)), which has to be a manager"
+            )
+        }
         let planned = isOld ? state : try state.trying(change)
         move =
             planned.move(change.id) ?? VolumeMove(id: change.id, of: change.slot, to: change.node)
-        let lacks = state.lacks(of: change.node, for: change.slot)
+        let lacks = change.takeOver == nil ? state.lacks(of: change.node, for: change.slot) : []
         guard lacks.isEmpty else {
             throw Rejection(
                 .failedPrecondition,
@@ -109,7 +120,8 @@ package struct Mover: Engine, Sendable {
         awaited = (slots, ended.map(\.id))
         steps =
             change.step == .choose
-            ? [.log(.choose), .start] : [.offer, .prepare, .log(.begin), .stop]
+            ? [.log(.choose), .start]
+            : (move.names.isEmpty ? [] : [.offer, .prepare]) + [.log(.begin), .stop]
         order = order(in: planned, isStopped: false)
         if change.step == .choose {
             warnOfChoice()
@@ -126,6 +138,11 @@ package struct Mover: Engine, Sendable {
             state = new
             look(at: now)
         case .replied(let replies): take(replies, to: step, at: now)
+        case .inspected(let answers):
+            guard step == .compare else { return }
+            guard let why = move.takeOver?.difference(in: answers, to: move.target, in: state)
+            else { return advance(at: now) }
+            fail(why, at: now)
         case .failed(let node, let why):
             fail("\(state.hostname(of: node)): \(why.prefix(500))", at: now)
         case .progressed(let bytes):
@@ -177,6 +194,8 @@ package struct Mover: Engine, Sendable {
         case .offer: outputs.append(.ask(move.source, .offer(order)))
         case .prepare: outputs.append(.ask(move.target, .prepare(order, offer)))
         case .copy(let name): outputs.append(.copy(name, from: move.source, to: move.target))
+        case .compare:
+            outputs.append(.inspect(move.takeOver?.questions(to: move.target, in: state) ?? [:]))
         case .install: outputs.append(.ask(move.target, .install))
         case .confirm: outputs.append(.ask(move.source, .confirm))
         case .log(let step):
@@ -185,15 +204,14 @@ package struct Mover: Engine, Sendable {
         case .stop:
             renewal = now.advanced(by: VolumeMove.lease / 5)
             warnOfMounts()
-            say(
-                "stopping "
-                    + (awaited.slots.isEmpty
-                        ? name : awaited.slots.map(state.name).joined(separator: ", "))
-            )
+            let names = move.takeOver?.services ?? awaited.slots.map(state.name)
+            say("stopping " + (names.isEmpty ? name : names.joined(separator: ", ")))
         case .start:
             renewal = nil
             outputs.append(.hangUp)
             say("the home of \(name) is \(target)")
+            // The deploy watches the tasks.
+            if move.takeOver != nil { return end(nil) }
             hint.due = now.advanced(by: Self.hintPause)
         }
         look(at: now)
@@ -214,9 +232,15 @@ package struct Mover: Engine, Sendable {
         guard steps.first == .stop, let logged = state.move(move.id) else { return }
         move = logged
         order = order(in: state, isStopped: true)
-        guard order?.tasks.isEmpty == true else { return }
-        steps += [.offer, .prepare] + move.names.map { .copy($0) }
-        steps += [.log(.install), .install, .confirm, .log(.finish), .start]
+        guard order?.tasks.isEmpty == true,
+            move.takeOver.map({ state.liveTasks(of: $0).isEmpty }) ?? true
+        else { return }
+        if move.takeOver != nil { steps.append(.compare) }
+        if !move.names.isEmpty {
+            steps += [.offer, .prepare] + move.names.map { .copy($0) }
+            steps += [.log(.install), .install, .confirm]
+        }
+        steps += [.log(.finish), .start]
         advance(at: now)
     }
 
@@ -262,7 +286,7 @@ package struct Mover: Engine, Sendable {
         case .install:
             for note in notes { say("the earlier data on \(target) is in the volume \(note)") }
         case .prepare, .confirm: break
-        case .stop, .start, .log: return
+        case .stop, .compare, .start, .log: return
         }
         advance(at: now)
     }
@@ -299,7 +323,9 @@ package struct Mover: Engine, Sendable {
     }
 
     private mutating func propose(_ step: VolumeChange.Step) {
-        outputs.append(.propose(VolumeChange(step, move.slot, node: move.target, id: move.id)))
+        var change = VolumeChange(step, move.slot, node: move.target, id: move.id)
+        if step == .begin { change.takeOver = move.takeOver }
+        outputs.append(.propose(change))
     }
 
     private mutating func say(_ text: String) { outputs.append(.say(text)) }
@@ -307,7 +333,8 @@ package struct Mover: Engine, Sendable {
     // MARK: What the ends and the operator are told
 
     private func mounts(in state: ClusterState) -> [Mount] {
-        Set(state.slots(of: move).map(\.service)).sorted()
+        Set(state.slots(of: move).map(\.service)).subtracting(move.takeOver?.services ?? [])
+            .sorted()
             .flatMap { state.service(named: $0)?.spec.task.container?.mounts ?? [] }.filter {
                 !$0.source.contains("{")
             }
