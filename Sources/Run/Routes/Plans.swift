@@ -7,6 +7,7 @@ import LinuxSystem
 import Manager
 import SwarmCore
 import Synchronization
+import Transfers
 import Waiting
 
 /// The copies of the state at which `waggle plan` runs a user's `docker`.
@@ -42,18 +43,37 @@ package final class Plans: Sendable {
             return APIResponse(await reply(to: inner, in: id), common: swarm.headers)
         case ("DELETE", let id?, nil):
             guard let plan = plans.withLock({ $0.removeValue(forKey: id) }) else { throw Self.gone }
-            return .json(
-                await onThread {
-                    PlanReport(
-                        before: plan.before,
-                        after: plan.store.state,
-                        at: plan.before.calendar.time(at: .now)
-                    )
-                    .json(refused: plan.refused)
-                }
-            )
+            return .json(try await report(plan, request.query))
         default: return RouteError.notFound(request.path).response
         }
+    }
+
+    /// With `deploy=true` it has the findings of a `DeployCheck`.
+    private func report(_ plan: Plan, _ query: [APIRequest.Parameter]) async throws -> JSONValue {
+        func isSet(_ name: String) -> Bool {
+            query.contains { $0.name == name && $0.value == "true" }
+        }
+        let time = plan.before.calendar.time(at: .now)
+        let check =
+            !isSet("deploy")
+            ? nil
+            : DeployCheck(
+                before: plan.before,
+                after: plan.store.state,
+                on: await swarm.node().id ?? .none,
+                takesOver: isSet("takeOver"),
+                acceptsDifference: isSet("accept"),
+                at: time
+            )
+        let (before, after) = check?.planned ?? (plan.before, plan.store.state)
+        async let answers = swarm.manager?.inspect(check?.questions ?? [:])
+        var json = await onThread {
+            PlanReport(before: before, after: after, at: time).json(refused: plan.refused)
+        }
+        if let check {
+            json["deploy"] = try JSONValue(parsing: check.findings(await answers ?? [:]).callBytes)
+        }
+        return json
     }
 
     private static var gone: DockerFault { DockerFault(404, "the plan has expired; run it again") }

@@ -1,0 +1,187 @@
+import Base
+
+/// Decides whether a deploy may begin, by the state that its plan has led to and by what nodes find.
+package struct DeployCheck: Sendable {
+    /// What `Deploy` goes by.
+    package struct Findings: Hashable, Sendable, Codable {
+        package var refusals: [String] = []
+        package var notes: [String] = []
+        /// The unchanged jobs that are still running; any write would start them anew.
+        package var busyJobs: [String] = []
+        /// What has to move before the services are written.
+        package var takeOver: TakeOver?
+        /// That of the state before the plan.
+        package var version: UInt64 = 0
+    }
+
+    /// Both states of the plan, with the volumes where the take-over leaves them.
+    package private(set) var planned: (before: ClusterState, after: ClusterState)
+    /// What to ask the nodes.
+    package private(set) var questions: [NodeID: DataInspection] = [:]
+
+    private let state: ClusterState
+    private let node: NodeID
+    private let written: [Service]
+    private var known = Findings()
+    /// The volumes that have to begin on this node, each with a service.
+    private var newVolumes: [String: String] = [:]
+    /// Those that the operator has to restore, since their home was removed.
+    private var restored: [String] = []
+
+    /// `acceptsDifference`: whether the services may go on with whatever data this `node` has.
+    package init(
+        before: ClusterState,
+        after: ClusterState,
+        on node: NodeID,
+        takesOver: Bool,
+        acceptsDifference: Bool,
+        at time: Timestamp
+    ) {
+        state = before
+        self.node = node
+        planned = (before, after)
+        written = after.allServices.filter {
+            !$0.isPendingDelete && $0.spec.annotations.isProject && $0.meta.version > before.applied
+        }
+        .sorted { $0.name < $1.name }
+        known.version = before.applied.raw
+        known.busyJobs = before.rollouts(
+            ofStack: written.first?.spec.annotations.stack ?? "",
+            at: time
+        ).filter { old, rollout in
+            old.spec.mode?.isJob == true && rollout.phase == .waiting
+                && after.service(old.id)?.spec.isSameVersion(as: old.spec) == true
+        }.map(\.service.name)
+        if takesOver, let takeOver = TakeOver(by: written, in: before) {
+            plan(takeOver, acceptsDifference: acceptsDifference)
+        }
+        for service in written where service.spec.mode != .replicated(replicas: 0) {
+            ask(about: service, acceptsDifference: acceptsDifference)
+        }
+        for other in before.allNodes where !newVolumes.isEmpty {
+            questions[other.id, default: DataInspection()].volumes += newVolumes.keys.sorted()
+        }
+        questions = questions.filter { before.node($0.key).map(before.canInspect) == true }
+    }
+
+    private mutating func plan(_ wanted: TakeOver, acceptsDifference: Bool) {
+        var takeOver = wanted
+        for index in takeOver.paths.indices where acceptsDifference {
+            takeOver.paths[index].isCompared = false
+        }
+        if let why = state.obstacle(to: takeOver) {
+            return known.refusals.append("project \(takeOver.stack): \(why)")
+        }
+        if takeOver.services.isEmpty || acceptsDifference && state.rulesVersion < .projects {
+            return
+        }
+        do {
+            planned.before.volumes = try state.volumeTable(after: takeOver, to: node)
+            planned.after.volumes = planned.before.volumes
+        } catch {
+            return known.refusals.append("project \(takeOver.stack): \(error.message)")
+        }
+        known.takeOver = takeOver
+        questions = takeOver.questions(to: node, in: state)
+        guard state.node(takeOver.source) == nil, !acceptsDifference else { return }
+        let folders = written.flatMap { $0.spec.task.container?.mounts ?? [] }.filter {
+            $0.localPath != nil
+        }.map(\.source)
+        restored = Set(state.uses(of: takeOver).map(\.name)).subtracting(folders).sorted()
+        questions[node] = DataInspection(volumes: restored)
+    }
+
+    /// Asks the nodes on which the service may come to write.
+    private mutating func ask(about service: Service, acceptsDifference: Bool) {
+        guard var writer = VolumeWriter(service.template.value) else { return }
+        let allowed = state.allNodes.filter(PlacementCheck(service.spec).fits).map(\.id)
+        for source in writer.sources {
+            let table = planned.after.volumes
+            let homes = table.records(of: source).filter {
+                $0.isOwned && !table.uses(of: source, on: $0.node, limit: 1).isEmpty
+            }.map(\.node)
+            let isGlobal = service.spec.mode?.isByNode == true
+            let isNew = homes.isEmpty && source.isVolumeName && !isGlobal
+            if isNew, service.spec.tiedNode == node, !acceptsDifference {
+                newVolumes[source] = service.name
+            }
+            writer.sources = [source]
+            for id in newVolumes[source] != nil
+                ? state.allNodes.map(\.id) : homes.isEmpty || isGlobal ? allowed : homes
+            {
+                questions[id, default: DataInspection()].writers.append(writer)
+            }
+        }
+    }
+
+    /// `answers` lacks the nodes that have not answered.
+    package func findings(_ answers: [NodeID: DataInspection.Answer]) -> Findings {
+        var findings = known
+        let own = answers[node]?.volumes ?? []
+        for (id, answer) in answers.sorted(by: { $0.key < $1.key }) {
+            let hostname = state.hostname(of: id)
+            // This node's own data goes before another node's volume of the same name.
+            let rivals = answer.rivals.filter { rival in
+                id == node || newVolumes[rival.source] == nil
+                    || !own.contains { $0.name == rival.source && !$0.isEmpty }
+            }
+            findings.refusals += rivals.prefix(100).map { $0.text(on: hostname).clipped(to: 2_000) }
+            if answers[node] != nil, rivals.isEmpty {
+                findings.refusals += answer.volumes.compactMap {
+                    passedOver($0, on: hostname, own: own)
+                }
+            }
+        }
+        if let why = known.takeOver?.difference(in: answers, to: node, in: state) {
+            findings.refusals.append(why)
+        }
+        findings.refusals += restored.compactMap { name in
+            unrestored(name, own.first { $0.name == name })
+        }
+        findings.notes += uncheckedNodes(answers)
+        return findings
+    }
+
+    private func passedOver(
+        _ copy: VolumeSighting,
+        on hostname: String,
+        own: [VolumeSighting]
+    ) -> String? {
+        guard let service = newVolumes[copy.name], copy.isLocal, !copy.isEmpty,
+            copy.mark?.kind ?? .current == .current,
+            !own.contains(where: { $0.name == copy.name && !$0.isEmpty })
+        else { return nil }
+        let tar = "-v \(copy.name):/v busybox tar -C /v"
+        return """
+            \(service) has to run on this node, but its volume \(copy.name) has its data on \(hostname). Copy it, and deploy again:
+                ssh \(hostname.quotedForShell) docker run --rm \(tar) -c . | docker run --rm -i \(tar) -x
+              To start without that data instead, add \(TakeOver.acceptingFlag)
+            """
+    }
+
+    private func unrestored(_ name: String, _ copy: VolumeSighting?) -> String? {
+        if let copy, !copy.isEmpty, copy.mark?.kind ?? .current == .current { return nil }
+        let kind =
+            copy?.isEmpty == false ? "an older copy, unless you have restored it" : "no data in it"
+        return
+            "the home of the volume \(name) was removed, and this node has \(kind); restore it with 'docker run --label \(ServiceLabel.volumes)=anywhere -v \(name):/data ...', or add \(TakeOver.acceptingFlag) to go on with what is here"
+    }
+
+    private func uncheckedNodes(_ answers: [NodeID: DataInspection.Answer]) -> [String] {
+        guard written.contains(where: { VolumeWriter($0.template.value) != nil }) else { return [] }
+        return state.allNodes.compactMap { other in
+            if state.canInspect(other), questions[other.id] == nil || answers[other.id] != nil {
+                return nil
+            }
+            let why =
+                other.status.state == .down
+                ? "it is down"
+                : other.level < .inspections
+                    ? "it has an older Waggle"
+                    : state.rulesVersion < .projects
+                        ? "a manager has an older Waggle" : "it does not answer"
+            return
+                "\(other.callName) was not checked for containers that write to the project's volumes, since \(why)"
+        }
+    }
+}
