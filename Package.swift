@@ -80,7 +80,11 @@ func system(_ name: String, _ uses: [Target.Dependency]) -> Target {
     .target(name: name, dependencies: uses, path: "Sources/System/\(name)", swiftSettings: views)
 }
 
-func shell(_ name: String, _ uses: [Target.Dependency], _ settings: [SwiftSetting] = house) -> Target {
+func shell(
+    _ name: String,
+    _ uses: [Target.Dependency],
+    _ settings: [SwiftSetting] = house
+) -> Target {
     .target(name: name, dependencies: uses, path: "Sources/Shell/\(name)", swiftSettings: settings)
 }
 
@@ -300,7 +304,8 @@ let package = Package(
                 "Simulation", "Journal", "JournalWire", "OpenSSL", "RaftNode", "Configuration",
                 "HTTPClient", "NodeStore", "ClusterPort", "DataPlane", "DockerWire", "Manager",
                 "Raft", "ComposeWire",
-                "Node", "Sodium", "SwarmCore", "SwarmKitWire", "Waiting", arguments, nioCore,
+                "Node", "Sodium", "SwarmCore", "SwarmKitWire", "Transfers", "Waiting", arguments,
+                nioCore,
                 nioPosix,
                 unixSignals,
             ],
@@ -357,9 +362,9 @@ let package = Package(
 )
 
 #if compiler(<6.3)
-    // What the standard library of Swift 6.2 lacks.
-    package.targets.append(system("Backports", []))
-    package.targets.first { $0.name == "Base" }?.dependencies.append("Backports")
+// What the standard library of Swift 6.2 lacks.
+package.targets.append(system("Backports", []))
+package.targets.first { $0.name == "Base" }?.dependencies.append("Backports")
 #endif
 
 // Tests: one suite per target, plus the House checks.

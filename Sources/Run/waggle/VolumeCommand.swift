@@ -1,7 +1,6 @@
 import ArgumentParser
 import Base
 import HTTPAPI
-import HTTPClient
 import JSONWire
 import LinuxSystem
 
@@ -114,7 +113,6 @@ struct VolumeCommand: AsyncParsableCommand {
             discussion:
                 "All tasks that use these volumes go along. It deletes no data. If it is interrupted, the task starts again at its old home."
         )
-        private static let lineBytesMax = 1 << 16
 
         @Argument(help: "Task to move, such as db.1.") var task: String
         @Argument(help: "Hostname or id of its new home.") var node: String
@@ -134,49 +132,11 @@ struct VolumeCommand: AsyncParsableCommand {
             let query = [
                 ("task", task), ("node", node), ("copy", "\(!noCopy)"), ("replace", "\(replace)"),
             ]
-            let request = APIRequest(
-                method: "POST",
-                path: WaggleRoute.prefix + ["swarm", "volumes", "move"],
-                query: query.map { .init($0, $1) }
+            try await daemon.followMove(
+                ["volumes", "move"],
+                query: query.map { .init($0, $1) },
+                of: task
             )
-            do {
-                let call = try await HTTPClient(socketPath: daemon.client.socketPath).begin(
-                    HTTPRequest("POST", request.target)
-                )
-                let status = try await call.head().status
-                var bytes: [UInt8] = []
-                while let part = try await call.next() {
-                    bytes += part
-                    while status == 200, let end = bytes.firstIndex(of: 0x0a) {
-                        try show(try JSONValue(parsing: Array(bytes[..<end])))
-                        bytes.removeSubrange(...end)
-                    }
-                    if bytes.count > Self.lineBytesMax {
-                        throw HTTPClientError.tooLarge(bytesMax: Self.lineBytesMax)
-                    }
-                }
-                if let failure = CommandFailure(
-                    APIResponse(status: status, contentType: "application/json", body: bytes),
-                    in: daemon.words
-                ) {
-                    throw failure
-                }
-            } catch let error as HTTPClientError {
-                throw CommandFailure(
-                    .failed,
-                    what: "volume move",
-                    why: "lost the daemon: \(error)",
-                    advice: "'waggle volume ls' shows where \(task) is"
-                )
-            }
-        }
-
-        private func show(_ line: JSONValue) throws {
-            if let error = line["error"]?.stringValue {
-                throw CommandFailure(.failed, what: "volume move", why: error.printable())
-            }
-            // Not buffered, so that a pipe or a file shows the progress too.
-            Console.tell(Table.cell(line["status"]))
         }
     }
 }

@@ -7,6 +7,8 @@ package struct Surroundings: Sendable {
         /// It overrides each `pull_policy`.
         package var pull: String?
         package var takesOver = false
+        /// Whether services may go on with this node's data, although their own is elsewhere.
+        package var acceptsDifference = false
         /// Whether the stack has to be valid without a build.
         package var isPlan = false
         /// The private directory for the files of `Stack.contents`.

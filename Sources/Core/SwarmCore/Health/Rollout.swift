@@ -18,6 +18,14 @@ package struct Rollout: Hashable, Sendable {
     package var hasEnded = false
     /// The hostnames of the nodes with its tasks.
     package var nodes: [String] = []
+    /// What the doctor lists for the service; only the API fills it.
+    package var problems: [String] = []
+
+    /// A rollout without tasks.
+    package init(phase: Phase, detail: String = "") {
+        self.phase = phase
+        self.detail = detail
+    }
 }
 
 extension ClusterState {
@@ -149,7 +157,8 @@ private struct RolloutJudge {
             phase: .waiting,
             detail: again ?? (task.problem == "" ? "starting" : task.problem)
         )
-        if task.observed == .starting, let start = task.time(since: .starting) {
+        // With a problem, it waits for something else than its check.
+        if task.observed == .starting, task.problem == "", let start = task.time(since: .starting) {
             waiting.startingSeconds = time.duration(since: start).components.seconds
         }
         return waiting

@@ -89,6 +89,7 @@ struct Compose: Sendable {
 
     /// Learns from a small project of its own what the output for the user's project leaves out.
     func complete(_ around: inout Surroundings, for project: Project) throws {
+        if project.variables.isEmpty, project.paths.isEmpty { return around.variables = [:] }
         let variables = Set(project.variables).map { JSONMember($0, .string("${\($0):-}")) }
         let service: JSONValue = [
             "image": "none", "volumes": ["/a:/a"], "environment": .object(variables),

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ComposeWire
 import HTTPAPI
+import SwarmCore
 import Waiting
 
 struct DeployCommand: AsyncParsableCommand {
@@ -9,6 +10,12 @@ struct DeployCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "deploy",
         abstract: "Run a Compose project on the swarm.",
+        // The parser would shorten so many options to one word.
+        usage: """
+            waggle deploy [--file <file> ...] [--project-name <project-name>] [--env-file <env-file> ...] \
+            [--profile <profile> ...] [--project-directory <project-directory>] [--pull <pull>] [--remove-orphans] \
+            [--take-over] [--accept-difference] [--detach] [--print] [--plan] [--socket <socket>]
+            """,
         discussion: """
             Run it on a manager, where you would run 'docker compose up'. It exits with 0 once all services run or \
             have completed. 'docker stack rm PROJECT' removes them, and keeps their volumes.
@@ -20,8 +27,13 @@ struct DeployCommand: AsyncParsableCommand {
     var pull: Pull?
     @Flag(help: "Remove the services that the project no longer has.")
     var removeOrphans = false
-    @Flag(help: "Replace a stack of this name from another folder, node or command.")
+    @Flag(
+        help: "Move the project here from another folder or node, or replace a stack of this name."
+    )
     var takeOver = false
+
+    @Flag(help: "Go on with this node's folders and volumes, although the data is elsewhere.")
+    var acceptDifference = false
     @Flag(name: [.short, .long], help: "Do not wait for the services.")
     var detach = false
     @Flag(help: "Print the stack file, and change nothing.")
@@ -48,6 +60,7 @@ struct DeployCommand: AsyncParsableCommand {
         (around.options.pull, around.options.takesOver, around.options.isPlan) = (
             pull?.rawValue, takeOver, plan
         )
+        around.options.acceptsDifference = acceptDifference
         try await around.read(for: project, daemon)
         if print { return try show(Stack(project, in: around)) }
 
@@ -59,16 +72,18 @@ struct DeployCommand: AsyncParsableCommand {
             daemon,
             removesOrphans: removeOrphans
         )
-        if plan { return try await deploy.plan().show(asJSON: false) }
-        try await deploy.getImages()
-        try await deploy.apply()
-        let progress = DeployProgress(
+        if !plan { try await deploy.getImages() }
+        var driver = DeployDriver(deploy, socket.daemon(for: "deploy"))
+        let outcome = try await driver.run(plan ? .plan : detach ? .detach : .watch)
+        if plan, outcome == .planned || driver.plan?.failure != nil {
+            try driver.plan?.show(asJSON: false)
+        }
+        try await DeployReport(
             project: project,
             stack: deploy.stack,
             daemon: socket.daemon(for: "deploy"),
             secrets: deploy.secrets
-        )
-        try await progress.summarize(detach ? [] : try await progress.wait())
+        ).show(outcome)
     }
 
     private func show(_ stack: Stack) throws {

@@ -4,17 +4,17 @@ import HTTPAPI
 import JSONWire
 import LinuxSystem
 
-/// The steps of `waggle deploy` that change something, each after the checks that can precede it.
+/// A project on its way into the swarm: its checks, its images, and the runs of `docker` that write it.
 struct ProjectDeploy: Sendable {
-    private let project: Project
+    let project: Project
     private let compose: Compose
-    private let daemon: LocalAPI
+    let daemon: LocalAPI
     private var around: Surroundings
     private(set) var stack: Stack
     /// The services to remove.
-    private var orphans: [String] = []
+    private(set) var orphans: [String] = []
 
-    private var docker: DockerCommand { DockerCommand(socket: daemon.client.socketPath) }
+    var docker: DockerCommand { DockerCommand(socket: daemon.client.socketPath) }
 
     /// Throws if the project is refused.
     init(
@@ -84,24 +84,24 @@ struct ProjectDeploy: Sendable {
         try stack.check(shown: shown)
     }
 
-    func plan() async throws -> Plan {
+    func plan(withLogin: Bool) async throws -> Plan {
         for service in stack.services
         where around.options.isPlan && (service.isBuilt || service.pull != nil) {
             Console.complain(
                 "note: service \(service.name): the plan does not \(service.isBuilt ? "build" : "pull") its image, which may change more"
             )
         }
-        return try await Plan(at: daemon) { docker in
-            try removeOrphans(by: docker)
-            try send(by: docker)
+        let query: [APIRequest.Parameter] = [
+            .init("deploy", "true"), .init("takeOver", "\(around.options.takesOver)"),
+            .init("accept", "\(around.options.acceptsDifference)"),
+        ]
+        return try await Plan(at: daemon, query: query) { docker in
+            if !orphans.isEmpty { try docker.run(["service", "rm"] + orphans) }
+            try send(by: docker, withLogin: withLogin)
         }
     }
 
-    func apply() async throws {
-        let before = try await daemon.rollouts(ofStack: project.name)
-        // `docker stack deploy` would stop at a refusal, with half of the services changed.
-        let plan = try await plan()
-        try Stack.refuse(refusals(in: plan))
+    func createFolders() throws {
         for folder in stack.services.flatMap(\.folders) {
             do {
                 try FileManager.default.createDirectory(
@@ -109,60 +109,16 @@ struct ProjectDeploy: Sendable {
                     withIntermediateDirectories: true
                 )
             } catch {
-                try Stack.refuse([
-                    "the folder \(folder) cannot be created; run 'sudo mkdir -p \(folder)'"
-                ])
-            }
-        }
-        let services = try await daemon.services()
-        let changed = plan.fields.changed.filter { $0.kind == "service" }.map(\.name)
-        func unchanged(_ service: Stack.Service) -> (isJob: Bool, rollout: ServiceRollout)? {
-            let name = project.swarmName(of: service.name)
-            guard !changed.contains(name), let rollout = before.first(where: { $0.name == name })
-            else { return nil }
-            return (services.first { $0.spec.name == name }?.jobStatus != nil, rollout)
-        }
-        // Any write would start a job anew.
-        let busy = stack.services.filter {
-            unchanged($0).map { $0.isJob && $0.rollout.phase == "waiting" } == true
-        }
-        try removeOrphans(by: docker)
-        for name in orphans { Console.tell("\(name): removed") }
-        try Self.repeatingOutdated { try send(by: docker, without: busy.map(\.name)) }
-        // Compose starts a container that has exited.
-        for case (false, let rollout)? in stack.services.map(unchanged) where rollout.hasEnded {
-            try Self.repeatingOutdated {
-                try docker.run([
-                    "service", "update", "--detach", "--no-resolve-image", "--force", rollout.name,
-                ])
+                throw CommandFailure(
+                    .failed,
+                    what: "",
+                    why: "the folder \(folder) cannot be created; run 'sudo mkdir -p \(folder)'"
+                )
             }
         }
     }
 
-    /// What the swarm would refuse, and tasks that would wait for a permission or be kept from their data.
-    private func refusals(in plan: Plan) -> [String] {
-        if let failure = plan.failure { return [(failure as? CommandFailure)?.why ?? "\(failure)"] }
-        return stack.services.filter { $0.needsPermission || $0.tie != nil }.compactMap { service in
-            plan.fields.unplaced.first {
-                $0.task.prefix { $0 != "." } == project.swarmName(of: service.name)
-            }.map {
-                "service \(service.name): \($0.reason)"
-                    + (service.tie.map { "; it has to run on this node, since \($0)" } ?? "")
-            }
-        }
-    }
-
-    /// A write is refused if the leader changes the service between docker's read and that write.
-    private static func repeatingOutdated(_ write: () throws -> Void) throws {
-        for _ in 1..<5 {
-            do { return try write() } catch let failure as CommandFailure
-                where failure.why.hasSuffix("out of sequence")
-            {}
-        }
-        try write()
-    }
-
-    private func send(by docker: DockerCommand, without services: [String] = []) throws {
+    func send(by docker: DockerCommand, without services: [String] = [], withLogin: Bool) throws {
         var around = around
         around.options.scratch = try PrivateFolder().path
         defer { try? FileManager.default.removeItem(atPath: around.options.scratch) }
@@ -170,16 +126,14 @@ struct ProjectDeploy: Sendable {
         for file in stack.contents {
             try DurableFile.replace(file.path, with: Array(file.text.utf8))
         }
-        let options = ["--with-registry-auth", "--resolve-image=never", "--compose-file=-"]
+        let options =
+            (withLogin ? ["--with-registry-auth"] : []) + [
+                "--resolve-image=never", "--compose-file=-",
+            ]
         try docker.run(
             ["stack", "deploy"] + options + [project.name],
             input: stack.text(without: services),
             without: stack.emptyVariables
         )
-    }
-
-    /// It comes first, since a renamed service needs the ports of its predecessor.
-    private func removeOrphans(by docker: DockerCommand) throws {
-        if !orphans.isEmpty { try docker.run(["service", "rm"] + orphans) }
     }
 }

@@ -6,10 +6,9 @@ import Waiting
 /// What some runs of `docker` would change.
 struct Plan {
     struct Fields: JSONFields {
-        struct Object: JSONFields { let kind, name: String }
         struct Unplaced: JSONFields { let task, reason: String }
 
-        let changed: [Object]
+        let deploy: JSONValue?
         let unplaced: [Unplaced]
     }
 
@@ -19,8 +18,10 @@ struct Plan {
 
     var fields: Fields { report.fields() }
 
+    /// `query`: for the request that ends the plan.
     init(
         at daemon: LocalAPI,
+        query: [APIRequest.Parameter] = [],
         _ runs: @escaping @Sendable (DockerCommand) throws -> Void
     ) async throws {
         let begun = try await daemon.client.send(
@@ -42,7 +43,7 @@ struct Plan {
             failure = error
         }
         self.failure = failure
-        report = try await daemon.send("DELETE", path).document(in: daemon.words)
+        report = try await daemon.send("DELETE", path, query: query).document(in: daemon.words)
     }
 
     /// Prints it, and throws if something has failed or would change.

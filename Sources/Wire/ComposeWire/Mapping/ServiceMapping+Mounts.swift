@@ -69,6 +69,7 @@ extension ServiceMapping {
             use(
                 source,
                 at: target,
+                isWritten: !new["read_only"].isSet,
                 creates: creates ?? (mount["bind"] != .none && around.createsPathsByDefault)
             )
         case "volume" where source == "": new["source"] = declareVolume(at: target.asPath)
@@ -90,7 +91,7 @@ extension ServiceMapping {
     }
 
     /// Notes what follows from a bind mount.
-    private func use(_ path: String, at target: String, creates: Bool) {
+    private func use(_ path: String, at target: String, isWritten: Bool, creates: Bool) {
         let found = around.paths[path] ?? .missing
         // Each node has its own time zone.
         if case .file = found, ["/etc/localtime", "/etc/timezone"].contains(path) { return }
@@ -105,8 +106,12 @@ extension ServiceMapping {
             )
         }
         guard found == .missing else { return }
+        // The managers compare the written folders of a project whose node is still a member.
+        let isCompared =
+            isWritten
+            && old?.label(DeployedService.nodeLabel).flatMap { around.hostnames[$0] } != nil
         if let earlier = old?.mounts("bind").first(where: { $0.target == target }),
-            around.options.takesOver
+            around.options.takesOver, !around.options.acceptsDifference, !isCompared
         {
             keys.tell(
                 .obstacle,

@@ -1,0 +1,93 @@
+extension Deploy {
+    /// One service of the project.
+    package struct Service: Hashable, Sendable {
+        /// Its name in the Compose file.
+        package let name: String
+        package let swarmName: String
+        /// Why it has to stay on this node; nil if it may run on any.
+        package var tie: String?
+        /// Whether a node has to allow its devices or security options.
+        package var needsPermission = false
+        /// How long Compose would wait for its first healthy check.
+        package var checkSeconds = 0
+
+        /// Takes both names.
+        package init(_ name: String, swarmName: String) {
+            self.name = name
+            self.swarmName = swarmName
+        }
+    }
+
+    /// How far it goes.
+    package enum Mode: Sendable { case plan, detach, watch }
+
+    /// What the driver carries out, one at a time.
+    package enum Step: Hashable, Sendable {
+        /// Remove and write on a copy of the state, since a real write would stop halfway at a refusal.
+        case plan(withLogin: Bool)
+        case createFolders
+        case takeOver(TakeOver)
+        case remove([String])
+        /// Run `docker stack deploy`, without the services of these names in the project.
+        case write(without: [String], withLogin: Bool)
+        case finish(DeployEnd)
+        /// Read the rollouts.
+        case watch
+    }
+
+    /// Why a step has failed.
+    package struct Failure: Error, Hashable, Sendable {
+        /// What follows from it.
+        package enum Kind: Sendable {
+            /// The leader has changed a service between the read and the write.
+            case outdated
+            /// The credential store cannot be read.
+            case lockedLogin
+            case other
+        }
+
+        let kind: Kind
+        let text: String
+
+        /// Takes the text for the user.
+        package init(_ kind: Kind, _ text: String) {
+            self.kind = kind
+            self.text = text
+        }
+    }
+
+    /// The result of a step; services have their names in the swarm.
+    package enum Input: Sendable {
+        case done
+        /// With the reason for each service that would have a task without a node.
+        case planned(DeployCheck.Findings, unplaced: [String: String])
+        case watched([String: Rollout])
+        case failed(Failure)
+    }
+
+    /// How the command ends.
+    package enum Outcome: Hashable, Sendable {
+        case planned
+        /// The rollouts are empty if it has not watched them.
+        case deployed([String: Rollout])
+        /// Nothing in the swarm has changed.
+        case refused([String])
+        /// A step has failed, perhaps after some changes.
+        case stopped(String)
+        /// All is written, and these services do not run.
+        case failed([Service: String])
+        /// All is written, and the swarm does not answer.
+        case unknown(String)
+    }
+
+    /// `perform` needs its result as an input.
+    package enum Output: Hashable, Sendable {
+        case perform(Step)
+        case say(String)
+        case note(String)
+        case end(Outcome)
+    }
+
+    /// It wakes to repeat a step.
+    package enum WakeReason: Sendable { case due }
+}

@@ -1,0 +1,158 @@
+package import Base
+import DequeModule
+
+/// The steps of `waggle deploy` once it has its images.
+///
+///     plan → create folders → take over → remove orphans → write → finish → watch
+///
+/// It may end after any step: managers hold the project's rules, and the next deploy completes the rest.
+package struct Deploy: Engine, Sendable {
+    private static let attemptsMax = 5
+    /// How long the daemon may be silent or without a leader.
+    private static let silenceMax = Duration.seconds(60)
+    /// How much longer than Compose it waits for a healthy check.
+    private static let graceSeconds = 120
+    /// The API has no events for tasks.
+    private static let pollMilliseconds: UInt64 = 100
+
+    private let services: [Service]
+    private let orphans: [String]
+    private let mode: Mode
+    /// The current step and those after it.
+    private var steps: Deque<Step> = [.plan(withLogin: true)]
+    private var failures = (count: 0, since: Moment.zero)
+    /// When to repeat the current step.
+    private var due: Moment?
+    /// The last line about each service.
+    private var shown: [String: String] = [:]
+    private var outputs: Deque<Output> = [.perform(.plan(withLogin: true))]
+
+    /// `orphans`: the services to remove.
+    package init(_ services: [Service], orphans: [String], mode: Mode) {
+        self.services = services
+        self.orphans = orphans
+        self.mode = mode
+    }
+
+    /// Takes the result of the current step.
+    package mutating func handle(_ input: consuming Input, at now: Moment) {
+        guard let step = steps.first else { return }
+        switch input {
+        case .failed(let failure): return take(failure, of: step, at: now)
+        case .planned(let findings, let unplaced):
+            take(findings, unplaced, withLogin: step == .plan(withLogin: true))
+        case .watched(let rollouts): take(rollouts, at: now)
+        case .done:
+            if case .remove(let names) = step { outputs += names.map { .say("\($0): removed") } }
+            advance()
+        }
+        failures.count = 0
+    }
+
+    /// Repeats the current step.
+    package mutating func wake(at now: Moment) {
+        guard let due, due <= now, let step = steps.first else { return }
+        self.due = nil
+        outputs.append(.perform(step))
+    }
+
+    /// Nil while a step is under way.
+    package var nextWake: (moment: Moment, reason: WakeReason)? { due.map { ($0, .due) } }
+
+    /// The oldest output that was not taken yet.
+    package mutating func next() -> Output? { outputs.popFirst() }
+
+    private mutating func advance() {
+        steps.removeFirst()
+        outputs.append(steps.first.map { .perform($0) } ?? .end(.deployed([:])))
+    }
+
+    private mutating func end(_ outcome: Outcome) {
+        steps = []
+        outputs.append(.end(outcome))
+    }
+
+    private mutating func take(
+        _ findings: DeployCheck.Findings,
+        _ unplaced: [String: String],
+        withLogin: Bool
+    ) {
+        outputs += findings.notes.map { .note($0) }
+        guard findings.refusals.isEmpty else { return end(.refused(findings.refusals)) }
+        if mode == .plan { return end(.planned) }
+        // Such tasks would wait for a permission, or be kept from their data.
+        let refusals = services.filter { $0.needsPermission || $0.tie != nil }.compactMap {
+            service in
+            unplaced[service.swarmName].map {
+                "service \(service.name): \($0)"
+                    + (service.tie.map { "; it has to run on this node, since \($0)" } ?? "")
+            }
+        }
+        guard refusals.isEmpty else { return end(.refused(refusals)) }
+        steps.append(.createFolders)
+        if let takeOver = findings.takeOver { steps.append(.takeOver(takeOver)) }
+        // A renamed service needs the ports of its predecessor.
+        if !orphans.isEmpty { steps.append(.remove(orphans)) }
+        let busy = services.filter { findings.busyJobs.contains($0.swarmName) }
+        steps.append(.write(without: busy.map(\.name), withLogin: withLogin))
+        steps.append(
+            .finish(DeployEnd(services: services.map(\.swarmName), since: findings.version))
+        )
+        if mode == .watch { steps.append(.watch) }
+        advance()
+    }
+
+    private mutating func take(_ failure: Failure, of step: Step, at now: Moment) {
+        failures = (failures.count + 1, failures.count == 0 ? now : failures.since)
+        switch (step, failure.kind) {
+        case (.plan(withLogin: true), .lockedLogin):
+            outputs.append(
+                .note(
+                    "no login was read, so the services keep those that they have: \(failure.text)"
+                )
+            )
+            steps = [.plan(withLogin: false)]
+            due = now
+        case (.plan, _), (.createFolders, _): end(.refused([failure.text]))
+        case (.write, .outdated) where failures.count < Self.attemptsMax: due = now
+        case (.finish, _), (.watch, _):
+            // A restart of the daemon or an election is no failure of the deploy.
+            guard now < failures.since.advanced(by: Self.silenceMax) else {
+                return end(.unknown(failure.text))
+            }
+            due = now.advanced(milliseconds: 1_000)
+        default: end(.stopped(failure.text))
+        }
+    }
+
+    private mutating func take(_ rollouts: [String: Rollout], at now: Moment) {
+        var failed: [Service: String] = [:]
+        var isWaiting = false
+        for service in services {
+            guard let rollout = rollouts[service.swarmName] else {
+                return end(.stopped("\(service.name) was removed meanwhile; deploy again"))
+            }
+            isWaiting = isWaiting || rollout.phase == .waiting
+            if rollout.phase == .failed {
+                failed[service] = rollout.detail
+            } else if rollout.startingSeconds > service.checkSeconds + Self.graceSeconds {
+                failed[service] =
+                    "it is not healthy after \(rollout.startingSeconds) s; if it needs longer, set its start_period"
+            } else {
+                let text =
+                    rollout.startingSeconds > 10
+                    ? "waiting for its health check"
+                    : rollout.detail == "" ? rollout.phase.rawValue : rollout.detail
+                if shown.updateValue(text, forKey: service.name) != text {
+                    outputs.append(.say("\(service.name): \(text)"))
+                }
+            }
+        }
+        guard failed.isEmpty else { return end(.failed(failed)) }
+        if isWaiting {
+            due = now.advanced(milliseconds: Self.pollMilliseconds)
+        } else {
+            end(.deployed(rollouts))
+        }
+    }
+}

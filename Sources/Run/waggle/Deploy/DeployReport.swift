@@ -1,0 +1,99 @@
+import ComposeWire
+import HTTPAPI
+import JSONWire
+import SwarmCore
+import Waiting
+
+/// Shows what has become of a project's services.
+struct DeployReport {
+let project: Project
+    let stack: Stack
+    let daemon: LocalAPI
+    let secrets: [String]
+
+    /// Throws unless the deploy has succeeded.
+    func show(_ outcome: Deploy.Outcome) async throws {
+        switch outcome {
+        case .planned: break
+        case .deployed(let rollouts): try await summarize(rollouts)
+        case .refused(let reasons): try Stack.refuse(reasons)
+        case .stopped(let why):
+            Console.complain(why)
+            throw CommandFailure(
+                .failed,
+                what: "",
+                why: "the deploy is not complete",
+                advice: "see the reason above"
+            )
+        case .unknown(let why):
+            throw CommandFailure(
+                .unreachable,
+                what: "",
+                why:
+                    "the stack is deployed, but its state is unknown, since the swarm does not answer: \(why)",
+                advice: "see 'waggle status'"
+            )
+        case .failed(let causes):
+            let failed = causes.sorted { $0.key.name < $1.key.name }
+            for (service, cause) in failed { await explain(service, cause) }
+            throw CommandFailure(
+                .failed,
+                what: "",
+                why: "\(failed.map(\.key.name).joined(separator: ", ")) failed",
+                advice: "the stack stays as it is, so correct the cause and deploy again"
+            )
+        }
+    }
+
+private func explain(_ service: Deploy.Service, _ cause: String) async {
+Console.complain("\(service.name): \(cause)")
+        let lines = await withTimeout(.seconds(15)) { () -> [String]? in
+            guard let output = try? await ServiceOutput(of: service.swarmName, at: daemon.client),
+                let logs: [String] = try? await output.logs().document(in: []).fields()
+            else { return nil }
+            return logs.suffix(20)
+                + [String](reading: try? await output.checks().document(in: [])).map {
+                    "health check of \($0)"
+                }
+        }
+        let hidden = secrets.sorted { $0.count > $1.count }
+        for line in lines ?? ["its log cannot be read now"] {
+            Console.complain("  " + hidden.reduce(line) { $0.replacingText($1, by: "(hidden)") })
+        }
+    }
+
+    /// Prints the ports, and the services that stay on this node.
+    private func summarize(_ rollouts: [String: Rollout]) async throws {
+        let deployed = try await daemon.services()
+        var table = Table(["SERVICE", "STATE", "NODES", "PORTS"])
+        for name in stack.services.map({ project.swarmName(of: $0.name) }) {
+            let rollout = rollouts[name]
+            let lists = [
+                rollout?.nodes ?? [], deployed.first { $0.spec.name == name }.map(Self.ports) ?? [],
+            ]
+            table.add(
+                [name, rollout?.phase.rawValue ?? "deployed"]
+                    + lists.map { $0.isEmpty ? "-" : $0.joined(separator: ", ") }
+            )
+        }
+        Console.tell("\n" + table.text)
+        for service in stack.services {
+            if let reason = service.tie {
+                Console.tell("\(service.name) stays on this node: \(reason)")
+            }
+        }
+        for problem in Set(rollouts.values.flatMap(\.problems)).sorted() {
+            Console.complain("problem: \(problem)")
+        }
+    }
+
+    private static func ports(of service: Docker.Service) -> [String] {
+        (service.endpoint.ports.isEmpty ? service.spec.endpointSpec.ports : service.endpoint.ports)
+            .map { port in
+                let address =
+                    service.spec.labels[ServiceLabel.publishPrefix + "\(port.publishedPort)"] ?? "*"
+                return
+                    "\(address):\(port.publishedPort == 0 ? "?" : "\(port.publishedPort)")->\(port.targetPort)/\(port.protocol)"
+            }
+    }
+}
