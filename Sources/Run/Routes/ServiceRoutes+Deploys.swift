@@ -25,6 +25,7 @@ extension ServiceRoutes {
                     "detail": .string(failure ?? rollout.detail),
                     "startingSeconds": .integer(rollout.startingSeconds),
                     "hasEnded": .bool(rollout.hasEnded), "nodes": .strings(rollout.nodes),
+                    "neededNodes": .strings(rollout.neededNodes),
                     "problems": .strings(health.byService[service.name] ?? []),
                 ]
             }

@@ -18,6 +18,8 @@ package struct Rollout: Hashable, Sendable {
     package var hasEnded = false
     /// The hostnames of the nodes with its tasks.
     package var nodes: [String] = []
+    /// The hostnames of the nodes that it cannot run without.
+    package var neededNodes: [String] = []
     /// What the doctor lists for the service; only the API fills it.
     package var problems: [String] = []
 
@@ -94,6 +96,13 @@ private struct RolloutJudge {
         all.hasEnded = places.contains(where: rule.isOver)
         all.nodes = Set(
             places.compactMap { $0.tasks.last?.value.node.flatMap(state.node)?.callName }
+        ).sorted()
+        let homes = state.slotsWithData(of: service.name).filter {
+            $0.slot <= service.spec.replicaCount
+        }.flatMap(state.pinnedHomes).filter { $0.record.mark.kind != .remote }
+        all.neededNodes = Set(
+            homes.map(\.record.hostname)
+                + [service.spec.tiedNode].compactMap { $0.map(state.hostname) }
         ).sorted()
         return all
     }

@@ -152,10 +152,10 @@ struct ServiceJudge {
 }
 
 extension ClusterState {
-    fileprivate typealias PinnedHome = (mount: DataMount, record: VolumeRecord)
+    typealias PinnedHome = (mount: DataMount, record: VolumeRecord)
 
     /// The copies that a slot's next task has to start on.
-    fileprivate func pinnedHomes(of slot: ServiceSlot) -> [PinnedHome] {
+    func pinnedHomes(of slot: ServiceSlot) -> [PinnedHome] {
         guard let user = volumeUser(named: slot.service) else { return [] }
         return user.mounts(inSlot: slot.slot).compactMap { mount in
             let use = volumes.use(of: mount.name, by: slot)

@@ -11,7 +11,7 @@ struct DeployDriver {
     private struct RolloutFields: JSONFields {
         let name, phase, detail: String
         let startingSeconds: Int
-        let nodes, problems: [String]
+        let nodes, neededNodes, problems: [String]
     }
 
     private let deploy: ProjectDeploy
@@ -117,6 +117,7 @@ struct DeployDriver {
             var rollout = Rollout(phase: phase, detail: fields.detail)
             rollout.startingSeconds = Int64(fields.startingSeconds)
             rollout.nodes = fields.nodes
+            rollout.neededNodes = fields.neededNodes
             rollout.problems = fields.problems
             all[fields.name] = rollout
         }

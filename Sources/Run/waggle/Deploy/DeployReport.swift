@@ -6,7 +6,7 @@ import Waiting
 
 /// Shows what has become of a project's services.
 struct DeployReport {
-let project: Project
+    let project: Project
     let stack: Stack
     let daemon: LocalAPI
     let secrets: [String]
@@ -45,8 +45,8 @@ let project: Project
         }
     }
 
-private func explain(_ service: Deploy.Service, _ cause: String) async {
-Console.complain("\(service.name): \(cause)")
+    private func explain(_ service: Deploy.Service, _ cause: String) async {
+        Console.complain("\(service.name): \(cause)")
         let lines = await withTimeout(.seconds(15)) { () -> [String]? in
             guard let output = try? await ServiceOutput(of: service.swarmName, at: daemon.client),
                 let logs: [String] = try? await output.logs().document(in: []).fields()
@@ -81,6 +81,15 @@ Console.complain("\(service.name): \(cause)")
             if let reason = service.tie {
                 Console.tell("\(service.name) stays on this node: \(reason)")
             }
+        }
+        let needs = stack.services.map {
+            (name: $0.name, nodes: rollouts[project.swarmName(of: $0.name)]?.neededNodes ?? [])
+        }
+        for node in Set(needs.flatMap(\.nodes)).sorted() {
+            let names = needs.filter { $0.nodes.contains(node) }.map {
+                $0.nodes.count > 1 ? "part of \($0.name)" : $0.name
+            }
+            Console.tell("the loss of \(node) would stop \(names.joined(separator: ", "))")
         }
         for problem in Set(rollouts.values.flatMap(\.problems)).sorted() {
             Console.complain("problem: \(problem)")
