@@ -44,10 +44,10 @@ struct ModelEngine {
         events = []
     }
 
-    /// The command of a task exits with 0.
-    mutating func complete(_ task: SwarmTask) {
+    /// The command of a task exits.
+    mutating func complete(_ task: SwarmTask, code: Int32 = 0) {
         guard containers[task.displayName]?.isRunning == true else { return }
-        set(task.displayName, .exited(code: 0, cause: ""))
+        set(task.displayName, .exited(code: code, cause: ""))
     }
 
     mutating func perform(_ step: Work.Step, _ id: TaskID, _ task: SwarmTask?) -> Work.StepEnd {

@@ -13,6 +13,8 @@ struct ModelVolumes {
     var tasks: [TaskID: SwarmTask] = [:]
     /// The volumes that a move is installing.
     var locked: Set<String> = []
+    /// The running containers that are no tasks.
+    var containers: [WritingContainer] = []
 
     func sighting(_ name: String) -> VolumeSighting? {
         all[name].map { volume in

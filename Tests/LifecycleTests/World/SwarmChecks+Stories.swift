@@ -40,6 +40,7 @@ extension SwarmWorld {
     /// Checks that managers list each copy that no task uses.
     func finishStory() {
         advance(milliseconds: 70_000)
+        if plan.story == .project { return finishProject() }
         let hasClone = plan.story == .clones && figures["clones"] != nil
         for name in hasClone ? ["data"] : extras.data.story.passedOver.sorted() {
             figures["unused copies", default: 0] += 1

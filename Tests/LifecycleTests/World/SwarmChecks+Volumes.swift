@@ -24,6 +24,14 @@ extension SwarmWorld {
         case .create, .start: break
         default: return nil
         }
+        if !machine.engine.volumes.containers.isEmpty, plan.defect != .uncheckedStart,
+            let rival = VolumeWriter(task.template.value, task: task)?.rival(
+                among: machine.engine.volumes.containers,
+                taskRuns: []
+            )
+        {
+            return .failed(Work.Failure(.waiting, rival.text(on: "its node")))
+        }
         for claim in task.volumes {
             guard case .differs(let how) = machine.engine.volumes.check(claim),
                 plan.defect != .uncheckedStart
@@ -91,7 +99,7 @@ extension SwarmWorld {
         }
     }
 
-    private func write(to name: String, _ key: String, on machine: SwarmMachine) {
+    func write(to name: String, _ key: String, on machine: SwarmMachine) {
         extras.data.count += 1
         machine.engine.volumes.all[name]?.rows.insert(extras.data.count)
         extras.data.rows[key, default: []].insert(extras.data.count)

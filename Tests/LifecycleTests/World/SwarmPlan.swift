@@ -75,6 +75,10 @@ enum SwarmDefect {
     case uncheckedCopy
     /// A move does not ask whether its source has changed after the copy.
     case unconfirmedSource
+    /// A take-over takes all folders for equal.
+    case uncomparedFolder
+    /// `docker service scale` is never refused.
+    case uncheckedScale
     /// A deploy does not tag the manager's build.
     case unheldBuild
     /// `--force` takes any build.

@@ -21,6 +21,7 @@ struct SwarmExtras {
     var lastRun = Moment.zero
     var quietSince = Moment.zero
     var data = SwarmData()
+    var project = SwarmProject()
     var builds = SwarmBuilds()
 
     /// Gives a spec the labels that fit its name and its ports.
@@ -60,6 +61,7 @@ extension SwarmWorld {
     /// Checks a container that has started, and lets that of the job exit later.
     func didStart(_ task: SwarmTask, on place: Int) {
         let service = task.template.value.serviceAnnotations
+        if service.isProject { return checkProject(task, on: place) }
         checkData(of: task, on: place)
         extras.started.insert(service.name)
         if let other = service.labels[ServiceLabel.after] {

@@ -15,6 +15,8 @@ enum DataStory: CaseIterable {
     case absences
     /// Stacks have two new volumes, and a service that mounts both.
     case groups
+    /// The owners of a Compose project do every `ProjectOperation`.
+    case project
 }
 
 /// What a story remembers.
@@ -95,12 +97,16 @@ extension SwarmWorld {
             var first = database(isGlobal: false, isPinned: true)
             first.task.placement?.constraints = (1...3).map { "node.hostname!=node-\($0)" }
             submit([creating(first)])
+        case .project:
+            deployProject()
+            advance(milliseconds: 5_000)
         default: break
         }
     }
 
     /// Does the next thing, and another one later.
     func tellStory() {
+        if plan.story == .project { return operateProject() }
         later(generator.within(7_000...12_000)) { $0.tellStory() }
         if checks.isQuiet || generator.isLucky(percent: 25) { return followStoryAdvice() }
         // What is sent late could count as part of the last deploy.
@@ -114,7 +120,7 @@ extension SwarmWorld {
         case .clones: clone()
         case .absences: createBesideAbsence(of: place)
         case .groups: deployGroup()
-        case nil: break
+        case .project, nil: break
         }
     }
 

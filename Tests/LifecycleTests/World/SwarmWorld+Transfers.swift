@@ -10,6 +10,7 @@ final class SwarmMove {
     var ends: [NodeID: (end: MoveEnd, boot: Int)] = [:]
     var archive: Set<Int> = []
     var isOpen = true
+    var didEnd: (String?) -> Void = { _ in }
 
     init(_ mover: Mover) { self.mover = mover }
 }
@@ -93,9 +94,10 @@ extension SwarmWorld {
                     return world.later(1_000) { _ in post(.answered(node, nil)) }
                 }
                 for claim in survey.claims { machine.engine.volumes.check(claim) }
-                let found = machine.engine.volumes.all.keys.sorted().compactMap(
-                    machine.engine.volumes.sighting
-                )
+                let found = machine.engine.volumes.all.keys.filter(\.isVolumeName).sorted()
+                    .compactMap(
+                        machine.engine.volumes.sighting
+                    )
                 world.later(world.generator.within(1...300)) { _ in post(.answered(node, found)) }
             }
         }
@@ -147,6 +149,7 @@ extension SwarmWorld {
             note("move: \(error ?? "done")")
             figures[error == nil ? "moves" : "failed moves", default: 0] += 1
             manager.transfers.moves.removeAll { $0 === move }
+            move.didEnd(error)
         }
     }
 
@@ -168,6 +171,9 @@ extension SwarmWorld {
             facts.volumes[name]?.users = machine.users(of: name).map {
                 ($0.displayName, "\($0.id)")
             }
+            facts.volumes[name]?.users += machine.engine.volumes.containers.filter {
+                $0.sources.contains(name)
+            }.map { ($0.name, "") }
             facts.volumes[name]?.fingerprint = machine.engine.volumes.all[name]?.rows.count ?? 0
         }
         do {

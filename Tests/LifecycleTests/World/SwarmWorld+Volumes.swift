@@ -56,7 +56,7 @@ extension SwarmWorld {
         container.mounts = (reads + writes).map { source in
             var mount = Mount()
             (mount.kind, mount.source, mount.target, mount.isReadOnly) = (
-                .volume, source, "/" + source, reads.contains(source)
+                source.isVolumeName ? .volume : .bind, source, "/" + source, reads.contains(source)
             )
             return mount
         }

@@ -1,0 +1,65 @@
+import Seeds
+import SwarmCore
+import Testing
+
+@Suite("Simulated swarms with a Compose project")
+struct ProjectTests {
+    private func world(_ seed: UInt64, defect: SwarmDefect? = nil) -> SwarmWorld {
+        var plan = SwarmPlan()
+        plan.seed = seed
+        plan.defect = defect
+        plan.nodes = 4
+        plan.managers = 3
+        plan.replicas = 1
+        plan.hasVolumes = true
+        plan.story = .project
+        plan.seconds = 240
+        plan.faultMilliseconds = 25_000
+        return SwarmWorld(plan)
+    }
+
+    @Test("no row is lost or hidden, whatever is typed and wherever a deploy is interrupted")
+    func seeds() {
+        let figures = SwarmWorld.run(Seeds.of(1...60, atLeast: 12).map { world($0) })
+        let expected = [
+            "deploys", "failed deploys", "interrupted deploys", "take-overs", "failed take-overs",
+            "different folders",
+            "second writers", "refused scalings", "refused containers",
+        ]
+        for name in expected { #expect(figures[name] ?? 0 > 0, "\(name)") }
+    }
+
+    @Test(
+        "after a failed migration, the last version outlasts reboots and a rollback",
+        arguments: [2_000, 40_000] as [UInt64]
+    )
+    func held(outage: UInt64) {
+        let world = world(outage)
+        world.begin()
+        world.checks.isQuiet = true
+        for operation in [ProjectOperation.breakMigration, .breakMigration, .rollBack] {
+            world.perform(operation, on: 0)
+            world.advance(milliseconds: 10_000)
+            world.strike(.crash, 0, for: outage)
+            world.advance(milliseconds: outage + 45_000)
+            #expect(
+                world.machines[0].users(of: SwarmProject.folder).map(\.template.value.spec.version)
+                    == [1]
+            )
+        }
+        world.expectSound()
+        #expect(world.figures["starts while held"] == 3)
+        #expect(world.state.service(named: "shop_web")?.spec.task.version == 1)
+    }
+
+    @Test(
+        "seeds find a planted mistake",
+        arguments: [
+            (SwarmDefect.uncomparedFolder, "without rows", 1),
+            (.uncheckedScale, "second writer", 1), (.uncheckedStart, "second writer", 1),
+        ]
+    )
+    func planted(defect: SwarmDefect, text: String, seed: Int) {
+        #expect(SwarmWorld.finds(text, first: seed) { world($0, defect: defect).afterRun() })
+    }
+}
