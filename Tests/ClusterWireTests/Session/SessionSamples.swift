@@ -24,7 +24,7 @@ enum SessionSamples {
         status.appliedAt = time
         return [
             .askRoot, .join(join), .renew(Array("request".utf8)), .hello(hello),
-            .describe(ProblemStory.description),
+            .describe(troubledNode),
             .report(.max, [TaskStatusReport(task: task, status: status)]), .beat, .leave,
             .attach([AttachmentRequest(task: task, container: "c", network: "n", address: "a")]),
             .openCall(CallID(high: .max, low: 1)), .callFrame(CallFrame(.system, [1, 2, 3])),
@@ -53,6 +53,7 @@ enum SessionSamples {
         welcome.root = Array("root".utf8)
         welcome.wantsRenewal = true
         welcome.volumes = ["data"]
+        welcome.projectVolumes = [projectVolume(on: node)]
         welcome.level = .current
         let task = try #require(TaskID("task1"))
         return [
@@ -167,5 +168,27 @@ enum SessionSamples {
         change.mesh = TaskAttachment(network: network, addresses: [mesh])
         change.files = try files()
         return change
+    }
+}
+
+extension SessionSamples {
+    fileprivate static var troubledNode: NodeDescription {
+        var description = Full.description("beta")
+        description.problems = ProblemList([
+            Problem(.port, "in use", fix: "stop it", port: 80, task: TaskID("task"))
+        ])
+        return description
+    }
+
+    fileprivate static func projectVolume(on node: NodeID) -> ProjectVolume {
+        var volume = ProjectVolume()
+        volume.name = "data"
+        volume.project = "shop"
+        volume.node = node
+        volume.hostname = "one"
+        volume.mark = VolumeMark(data: 7, generation: 1)
+        volume.task = "shop_db.1"
+        volume.isDeployed = true
+        return volume
     }
 }
