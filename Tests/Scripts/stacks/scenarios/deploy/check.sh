@@ -50,6 +50,10 @@ check "data and image are Compose's" prints '^abone$' in_db 'echo -n c > /own/f;
 check "its name has only the virtual IP" prints '^1$' docker exec shop_web.1 sh -c 'nslookup -type=a db | busybox grep -c ^Name'
 check "the other node has that image too" prints one docker exec shop_far.1 cat /version
 
+check "the database cannot be scaled" refuses "'scale: 2'" docker service scale -d shop_db=2
+check "nor its volume deleted" refuses 'deployed project shop' docker volume rm shop_data
+check "the worker gives no empty one" refuses 'has its data on node1' on 2 create -v shop_data:/data box:1 true
+
 before=$(running)
 check "a service is left over" docker service create -d --no-resolve-image --replicas 0 --name shop_old -l com.docker.stack.namespace=shop box:1
 check "it is deployed again, without the profile" up --remove-orphans
@@ -62,7 +66,7 @@ check "the image's own volume has lasted" prints '^abctwo$' in_db 'cat /data/f /
 
 CODE=3 check "a failed job fails the deploy" refuses 'migrate: .*exit \(3\)' up
 said '\| \(hidden\)'
-cp compose.yaml .env "$work/copy/shop"
+cp compose.yaml Dockerfile .env "$work/copy/shop"
 check "another folder is refused" refuses "deployed from $work/shop on node1.*--take-over" up --project-directory "$work/copy/shop"
 check "it cannot take over without the data" refuses 'its data is in' up --project-directory "$work/copy/shop" --take-over
 
