@@ -164,6 +164,22 @@ struct ProjectRuleTests {
     }
 
     @Test(
+        "a new version waits for the rest of its deploy also in a new slot, and scaling alone does not",
+        arguments: ["web:1", "web:2"]
+    )
+    func newSlot(image: String) throws {
+        var swarm = try swarm()
+        try swarm.deploy(body("db", in: swarm))
+        try swarm.deploy(
+            body("web", in: swarm, image: "web:1", replicas: 0, labels: ["waggle.after": "db"])
+        )
+        try swarm.run(seconds: 61)
+        try swarm.deploy(body("web", in: swarm, image: image, labels: ["waggle.after": "db"]))
+        try swarm.run(seconds: 2)
+        #expect(swarm.live("shop_web").map(\.observed) == [image == "web:1" ? .running : .pending])
+    }
+
+    @Test(
         "an unchanged deploy keeps the previous spec; a login stays until there is another one, or another registry"
     )
     func unchanged() throws {

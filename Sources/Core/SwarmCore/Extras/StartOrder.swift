@@ -139,11 +139,21 @@ extension Scheduler {
             service.spec.annotations.labels[ServiceLabel.schedule] == nil,
             let end = turn.state.endOfDeploy(
                 of: service,
-                since: service.jobStatus?.lastExecution ?? service.meta.createdAt
+                since: service.jobStatus?.lastExecution ?? service.versionSince
             ), turn.time < end
         else { return nil }
         turn.wait(until: end)
         return "waiting for the rest of the deploy"
+    }
+}
+
+extension Service {
+    /// When it was created; for a project's service, when a write has last changed the spec of its tasks.
+    fileprivate var versionSince: Timestamp {
+        guard spec.annotations.isProject, previousSpecVersion != specVersion else {
+            return meta.createdAt
+        }
+        return history?.writtenAt ?? meta.createdAt
     }
 }
 
