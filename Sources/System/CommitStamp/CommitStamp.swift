@@ -7,9 +7,11 @@ import PackagePlugin
 @main
 struct CommitStamp: BuildToolPlugin {
     /// Leaves the file alone while the commit is the same, so that nothing is compiled again.
+    ///
+    /// It has backticks, since Swift Build takes `$(...)` for one of its own settings.
     private static let script = """
-        commit=$(git --git-dir "$1/.git" rev-parse -q --verify HEAD 2> /dev/null || echo "$3")
-        commit=$(echo "$commit" | grep -Eom1 '^[0-9a-f]{7,8}' || echo unknown)
+        commit=`git --git-dir "$1/.git" rev-parse -q --verify HEAD 2> /dev/null || echo "$3"`
+        commit=`echo "$commit" | grep -Eom1 '^[0-9a-f]{7,8}' || echo unknown`
         line="let buildCommit = \\"$commit\\""
         grep -qsxF "$line" "$2" || echo "$line" > "$2"
         """
