@@ -2,6 +2,8 @@
 extension TakeOver {
     /// The option of `waggle deploy` that goes on with whatever this node has.
     static let acceptingFlag = "--accept-difference"
+    /// The start of the line that says to repeat the deploy; the command adds its user's options.
+    package static let repeatCommand = "waggle deploy --take-over"
 
     /// What both nodes are asked; nothing once the old one was removed.
     func questions(to target: NodeID, in state: ClusterState) -> [NodeID: DataInspection] {
@@ -43,7 +45,7 @@ extension TakeOver {
         if causes.isEmpty { return nil }
         let commands =
             stopCommands(for: differing, in: state) + copies + [
-                "waggle deploy --take-over" + (hasUnknown ? " \(Self.acceptingFlag)" : "")
+                Self.repeatCommand + (hasUnknown ? " \(Self.acceptingFlag)" : "")
             ]
         return
             (["project \(stack): \(causes.joined(separator: "; ")). Stop, copy and repeat:"]
@@ -73,7 +75,8 @@ extension ClusterState {
 }
 
 extension String {
-    var quotedForShell: String {
+    /// One word for a shell.
+    package var quotedForShell: String {
         allSatisfy { $0.isLetter || $0.isNumber || "/._-:".contains($0) }
             ? self : "'" + unicodeScalars.map { $0 == "'" ? #"'\''"# : String($0) }.joined() + "'"
     }

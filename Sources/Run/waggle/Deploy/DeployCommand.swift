@@ -82,7 +82,8 @@ struct DeployCommand: AsyncParsableCommand {
             project: project,
             stack: deploy.stack,
             daemon: socket.daemon(for: "deploy"),
-            secrets: deploy.secrets
+            secrets: deploy.secrets,
+            options: Array(compose.words.dropFirst())
         ).show(outcome)
     }
 

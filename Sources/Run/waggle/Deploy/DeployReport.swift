@@ -10,15 +10,17 @@ struct DeployReport {
     let stack: Stack
     let daemon: LocalAPI
     let secrets: [String]
+    /// The options that have chosen the project.
+    let options: [String]
 
     /// Throws unless the deploy has succeeded.
     func show(_ outcome: Deploy.Outcome) async throws {
         switch outcome {
         case .planned: break
         case .deployed(let rollouts): try await summarize(rollouts)
-        case .refused(let reasons): try Stack.refuse(reasons)
+        case .refused(let reasons): try Stack.refuse(reasons.map(withOptions))
         case .stopped(let why):
-            Console.complain(why)
+            Console.complain(withOptions(why))
             throw CommandFailure(
                 .failed,
                 what: "",
@@ -43,6 +45,14 @@ struct DeployReport {
                 advice: "the stack stays as it is, so correct the cause and deploy again"
             )
         }
+    }
+
+    private func withOptions(_ text: String) -> String {
+        let line = "\n    " + TakeOver.repeatCommand
+        return text.replacingText(
+            line,
+            by: ([line] + options.map(\.quotedForShell)).joined(separator: " ")
+        )
     }
 
     private func explain(_ service: Deploy.Service, _ cause: String) async {

@@ -204,12 +204,12 @@ END
     add_rows site_db.1 20
     check "it has an upload" lite site_web.1 'insert into t values (1)'
     check "a move names the way" refuses "deploy --take-over' on node2" waggle_on 1 volume move site_db.1 node2
-    cd "$work/on2/site" || exit
     before=$(containers site)
-    NODE=2 check "a fresh clone cannot take over" refuses 'my uploads differs' up --take-over
+    NODE=2 check "a fresh clone cannot take over" refuses 'my uploads differs' up --take-over -f "$work/on2/site/compose.yaml"
     check "the services run where they were" test "$before" = "$(containers site)"
     add_rows site_db.1 20
     check "the advice is followed" prints 'the loss of node2 would stop db, web' follow 2 'docker|sudo|waggle'
+    cd "$work/on2/site" || exit
     has_rows site_db.1 40
     check "the upload has come along" prints '^1$' lite site_web.1 'select count(*) from t'
 
