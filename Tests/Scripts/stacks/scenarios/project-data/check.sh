@@ -182,9 +182,12 @@ END
     VERSION=3 check "a migration fails" refuses 'migrate failed' up
     check "the old task crashes" docker kill "$(docker ps -qf name=app_web)"
     eventually "its version returns" prints '^1211$' cat data/started
+    printf 'stop\nstart\n' >> "$work/1/orders"
+    eventually "also after a restart of the engine" prints '^12111$' cat data/started
+    eventually "which shows it" prints app_web docker ps
     check "it crashes again" docker kill "$(docker ps -qf name=app_web)"
     check "a rollback ends" timeout 2m docker service rollback app_web
-    check "the held version has never started" prints '^12111$' cat data/started
+    check "the held version has never started" prints '^121111$' cat data/started
     remove app
 }
 
@@ -243,4 +246,9 @@ END
 
 failures=0
 for part in ${PARTS:-scaling writers elsewhere folders stopping pruning holding taking}; do ("$part") || failures=$((failures + 1)); done
+if [[ ${PARTS:-taking} == *taking ]]; then
+    for n in 1 3; do kill_daemon "$n"; done
+    start_daemon 3
+    check "a restarted worker knows the home without a manager" refuses 'has its data on node1' on 3 create -v site_data:/data box:1 true
+fi
 [ "$failures" -eq 0 ]
