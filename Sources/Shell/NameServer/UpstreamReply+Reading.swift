@@ -32,14 +32,18 @@ extension UpstreamReply {
             extendedError: walked.extendedError(input)
         )
         isAuthentic = walked.flags.rawValue & HeaderFlags.authenticData.rawValue != 0
+        var hasData = walked.type == .any
         for (index, record) in records.enumerated() {
             let ttl = Self.ttl(input, record)
             switch record.section {
             case .answer where isChain.isEmpty || isChain[index]:
                 answerTTL = min(answerTTL ?? .max, ttl)
+                hasData = hasData || record.type == walked.type
             case .authority where record.type == .soa && denialTTL == nil:
                 denialTTL = min(ttl, input.uint32(at: record.end - 4))
-            case .answer, .authority, .additional: break
+            case .authority, .additional:
+                if record.type != .opt { secondsMax = min(secondsMax, ttl) }
+            case .answer: break
             }
         }
         if !isPlain, isChain.contains(false) || Self.readsTTL(input, walked, records) {
@@ -54,6 +58,8 @@ extension UpstreamReply {
             && walked.type != .cname && walked.type != .any
             && records.contains { $0.section == .answer && $0.type == .cname }
             && !records.contains { $0.section == .answer && $0.type == walked.type }
+        // Aliases that lead to no record are a denial, which only a SOA record lets a cache keep.
+        if !hasData, denialTTL == nil, !isOpenAlias { secondsMax = 0 }
         isLame =
             code == Self.noErrorCode && answerCount == 0 && denialTTL == nil && !isTruncated
             && !walked.flags.contains(.authoritative)

@@ -30,6 +30,8 @@ package struct UpstreamReply: Hashable, Sendable {
     package var denialTTL: UInt32?
     /// Whether it ends in an alias that a non-recursive server did not follow.
     package var isOpenAlias = false
+    /// A further limit for caching it, from its other records and from how its aliases end.
+    package var secondsMax = UInt32.max
 
     package init(
         body: [UInt8] = [],
@@ -83,13 +85,12 @@ package struct UpstreamReply: Hashable, Sendable {
     /// Seconds for which the reply may be cached; 0 if it must not be.
     package var lifetimeSeconds: UInt32 {
         if isTruncated || !isConclusive { return 0 }
-        // An answer, or aliases that lead to a denial: the lowest TTL limits the whole reply.
-        if code == Self.noErrorCode, let answerTTL {
-            return min(answerTTL, Self.answerSecondsMax)
+        if code == Self.noErrorCode, denialTTL == nil, let answerTTL {
+            return min(answerTTL, secondsMax, Self.answerSecondsMax)
         }
         // RFC 2308 §5: a denial without a SOA record is not cached.
         guard let denialTTL else { return 0 }
-        return min(denialTTL, answerTTL ?? .max, Self.denialSecondsMax)
+        return min(denialTTL, answerTTL ?? .max, secondsMax, Self.denialSecondsMax)
     }
 
     /// Limit for cached answers, whatever their TTL: one hour.
