@@ -194,7 +194,7 @@ struct ForwardingEngineTests {
         #expect(fixture.count(.forwardLoops) >= 1)
     }
 
-    @Test("at the limit a forwarded query fails at once, and local names still resolve")
+    @Test("at the limit a forwarded query waits and then fails, and local names still resolve")
     func limit() throws {
         let dead = try ScriptedUpstream { _, _ in [] }
         let fixture = try Fixture(upstreams: [dead.endpoint], forwardLimit: 2)
@@ -203,8 +203,8 @@ struct ForwardingEngineTests {
         bytes += framed(Query("web", .a, id: 9).bytes)
         // The other two get their answers only after the upstream's timeout.
         let replies = try fixture.stream(bytes, messages: 2)
-        #expect(replies.map { $0[1] } == [2, 9])
-        #expect(replies.first.map { $0[3] & 15 } == 2)
+        #expect(replies.map { $0[1] } == [9, 2])
+        #expect(replies.last.map { $0[3] & 15 } == 2)
         #expect(fixture.count(.forwardLimited) == 1)
     }
 

@@ -196,23 +196,48 @@ struct ForwarderTests {
     func fairness() throws {
         var bench = Bench(exchanges: 8)
         let group = Bench.group(1)
-        let flood = try (0..<8).map {
-            bench.ask(try Bench.question(group, "f\($0).example", sandbox: 1))
+        for number in 0..<9 {
+            bench.ask(try Bench.question(group, "f\(number).example", sandbox: 1))
         }
-        let late = bench.ask(try Bench.question(group, "f8.example", sandbox: 1))
-        #expect(bench.failures[late] == .limit)
-        let neighbour = bench.ask(try Bench.question(group, "n.example", sandbox: 2))
-        #expect(bench.failures[neighbour] == nil)
-        #expect(bench.failures[flood[0]] == .limit)
-        #expect(flood.dropFirst().allSatisfy { bench.failures[$0] == nil })
-        #expect(bench.forwarder.inFlight == 8)
-        for number in 1..<4 {
+        #expect(bench.sent.count == 8)
+        for number in 0..<5 {
             bench.ask(try Bench.question(group, "n\(number).example", sandbox: 2))
         }
         // Each sandbox now has half of the exchanges, and neither gets more.
-        let more = bench.ask(try Bench.question(group, "n9.example", sandbox: 2))
-        #expect(bench.failures[more] == .limit)
-        #expect(bench.forwarder.inFlight == 8)
+        #expect(bench.sent.dropFirst(8).map(\.question.sandbox) == [2, 2, 2, 2])
+        #expect(bench.closed == bench.sent[4..<8].reversed().map(\.number))
+        #expect(bench.forwarder.inFlight == 8 && bench.failures.isEmpty)
+    }
+
+    @Test("a burst waits for its answers, and delays no other sandbox")
+    func burst() throws {
+        var bench = Bench(exchanges: 100)
+        let group = Bench.group(1)
+        for number in 0..<800 {
+            bench.ask(try Bench.question(group, "f\(number).example", sandbox: 1))
+        }
+        var answered = 0
+        for round in 0..<9 {
+            let other = bench.ask(try Bench.question(group, "n\(round).example", sandbox: 2))
+            let open = bench.sent[answered...]
+            answered = open.endIndex
+            bench.advance(milliseconds: 300)
+            for attempt in open { bench.handle(.reply(attempt: attempt.number, Bench.answer())) }
+            #expect(bench.answers[other] != nil && bench.forwarder.inFlight <= 100)
+        }
+        #expect(bench.answers.count == 809 && bench.failures.isEmpty)
+    }
+
+    @Test("the queue is bounded, and no query in it waits for more than four seconds")
+    func queue() throws {
+        var bench = Bench(exchanges: 2)
+        let group = Bench.group(1)
+        let clients = try (0..<40).map {
+            bench.ask(try Bench.question(group, "f\($0).example", sandbox: 1))
+        }
+        #expect(bench.failures.keys.sorted() == clients.suffix(6))
+        bench.advance(milliseconds: 4_000)
+        #expect(bench.failures.count == 40 && bench.forwarder.nextWake == nil)
     }
 
     @Test("a stale answer is sent after 1.8 s, then at once for 30 s while a refresh continues")

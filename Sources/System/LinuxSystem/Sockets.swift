@@ -46,6 +46,10 @@ package enum Sockets {
         if shared { try set(socket.raw, SOL_SOCKET, SO_REUSEPORT, 1, "SO_REUSEPORT") }
         // A large buffer keeps bursts from being lost; a smaller one than requested is acceptable.
         try? set(socket.raw, SOL_SOCKET, SO_RCVBUF, receiveBufferBytes, "SO_RCVBUF")
+        // The usual `net.core.rmem_max` leaves room for only 500 DNS queries.
+        if isWhole {
+            try? set(socket.raw, SOL_SOCKET, SO_RCVBUFFORCE, receiveBufferBytes, "SO_RCVBUFFORCE")
+        }
         try ignorePathMTU(socket.raw, isV6: endpoint.address.isV6, isWhole: isWhole)
         switch endpoint.address {
         case .v4:

@@ -21,6 +21,8 @@ extension Forwarder {
         /// Indices into the group's upstreams, in the order in which they are asked.
         var order: [Int] = []
         private(set) var since = Moment.zero
+        /// When its first client asked, who may have waited in the queue.
+        var askedAt = Moment.zero
         var waiters: [ClientID] = []
         /// Number of attempts in turn, retransmissions included.
         var asked = 0

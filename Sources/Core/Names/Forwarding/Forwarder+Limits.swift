@@ -3,31 +3,52 @@ import HeapModule
 
 /// What happens when exchanges or sockets run out.
 extension Forwarder {
-    private func load(of sandbox: Int) -> Int { loads[UInt64(sandbox) + 1] ?? 0 }
-
     mutating func addLoad(_ difference: Int, to sandbox: Int) {
-        let (number, new) = (UInt64(sandbox) + 1, load(of: sandbox) + difference)
-        if new > 0 { loads.set(number, to: new) } else { loads.remove(number) }
+        let (number, new) = (UInt64(sandbox) + 1, queue.load(of: sandbox) + difference)
+        if new > 0 { queue.loads.set(number, to: new) } else { queue.loads.remove(number) }
     }
 
     /// Makes room for one more exchange of a sandbox; false when that sandbox already has its
     /// share.
     mutating func makeRoom(for sandbox: Int, at now: Moment) -> Bool {
         if exchanges.count < limits.exchanges { return true }
-        let own = load(of: sandbox)
-        let active = loads.count + (own == 0 ? 1 : 0)
+        let own = queue.load(of: sandbox)
+        let active = queue.loads.count + (own == 0 ? 1 : 0)
         if own >= max(1, limits.exchanges / active) { return false }
         var greediest = sandbox
-        for other in loads.keys.map({ Int($0 - 1) }) where load(of: other) > load(of: greediest) {
+        for other in queue.loads.keys.map({ Int($0 - 1) })
+        where queue.load(of: other) > queue.load(of: greediest) {
             greediest = other
         }
-        let oldest = exchanges.keys.first { exchanges[$0]?.question.sandbox == greediest }
-        guard greediest != sandbox, let yielded = oldest.flatMap({ exchanges[$0] }) else {
+        let newest = exchanges.keys.last { exchanges[$0]?.question.sandbox == greediest }
+        guard greediest != sandbox, let yielded = newest.flatMap({ exchanges[$0] }) else {
             return false
         }
         end(yielded, at: now)
-        for client in yielded.waiters { outputs.append(.fail(client, .limit)) }
+        for client in yielded.waiters {
+            enqueue(
+                QueryQueue.Entry(question: yielded.question, client: client, since: yielded.askedAt)
+            )
+        }
         return true
+    }
+
+    mutating func enqueue(_ entry: QueryQueue.Entry) {
+        queue.add(entry)
+        if queue.count > limits.waiters, let surplus = queue.takeSurplus() {
+            outputs.append(.fail(surplus.client, .limit))
+        }
+    }
+
+    /// Gives the free exchanges to queries that wait, and fails those whose time is over.
+    mutating func serveQueue(at now: Moment) {
+        if queue.count == 0 { return }
+        while let late = queue.takeExpired(at: now) { outputs.append(.fail(late.client, .limit)) }
+        while exchanges.count < limits.exchanges,
+            let next = queue.takeNext()
+        {
+            ask(next.question, next.client, since: next.since, at: now)
+        }
     }
 
     /// Fails the query of an attempt without a socket, unless another attempt can get a reply.

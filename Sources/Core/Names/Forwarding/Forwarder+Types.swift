@@ -4,7 +4,7 @@ extension Forwarder {
     package struct Limits: Hashable, Sendable {
         /// Maximum number of open exchanges.
         package let exchanges: Int
-        /// Maximum number of clients that wait for exchanges.
+        /// Maximum number of clients that wait for exchanges, and of those that wait to begin one.
         package let waiters: Int
         package let cacheEntries: Int
         /// Maximum cache time for replies of a resolver on the same machine.
@@ -115,7 +115,7 @@ extension Forwarder {
 
     package enum Failure: Hashable, Sendable {
         case noUpstream
-        /// The maximum number of exchanges is open.
+        /// The maximum number of exchanges is open, and the query cannot wait any longer.
         case limit
         case noReply
         /// Every upstream replied, none conclusively; with the last extended error.
@@ -129,6 +129,7 @@ extension Forwarder {
         case clientImpatient
         case denialDue
         case exchangeOver
+        case queueOver
     }
 
     /// The state of an upstream for reports.

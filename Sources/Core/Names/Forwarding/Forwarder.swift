@@ -16,8 +16,8 @@ import HeapModule
 ///   several mismatched replies, which indicate forgery (RFC 5452 §9).
 /// - Every question is answered or fails within `exchangeMilliseconds`, before the client's usual
 ///   timeout of five seconds.
-/// - When all exchanges are in use, the sandbox with the most of them loses its oldest one, so a
-///   flood from one sandbox cannot use up the share of another.
+/// - When all exchanges are in use, further queries wait in a bounded queue. The sandbox with the most
+///   exchanges gives one up for another sandbox, so a flood delays only its sender.
 ///
 /// It never handles message bytes. Source: RFC 5452, 7766, 8767, 9520.
 package struct Forwarder: ~Copyable, Engine {
@@ -51,9 +51,9 @@ package struct Forwarder: ~Copyable, Engine {
     private var spares: [Exchange] = []
     private var shared: [SharedKey: UInt64] = [:]
     var attempts = NumberTable<OpenAttempt>()
-    /// The number of exchanges of each sandbox, by its slot plus 1.
-    var loads = NumberTable<Int>()
+
     private var waiterCount = 0
+    var queue = QueryQueue()
     private var nextNumber: UInt64 = 0
     var silences = Heap<Timer>()
     var ends = Heap<Timer>()
@@ -83,7 +83,7 @@ package struct Forwarder: ~Copyable, Engine {
     package mutating func handle(_ input: consuming Input, at now: Moment) {
         switch input {
         case .ask(let question, let client):
-            ask(question, client, at: now)
+            ask(question, client, since: now, at: now)
         case .reply(let attempt, let reply):
             replied(attempt, reply, at: now)
         case .strange(let attempt):
@@ -103,6 +103,7 @@ package struct Forwarder: ~Copyable, Engine {
             open.exchange.isLooped = true
             moveOn(open.exchange, at: now)
         }
+        serveQueue(at: now)
         forgetTimers()
     }
 
@@ -118,7 +119,7 @@ package struct Forwarder: ~Copyable, Engine {
                 if let exchange = exchanges[timer.subject] {
                     _ = settleDenial(exchange, isDue: true, at: now)
                 }
-            case .attemptSilent: break
+            case .attemptSilent, .queueOver: break
             }
         }
         while let timer = silences.min, timer.moment <= now {
@@ -126,6 +127,7 @@ package struct Forwarder: ~Copyable, Engine {
             // The next upstream is asked too, but a late reply of the silent one still counts.
             if let open = attempts[timer.subject] { askNext(open.exchange, at: now) }
         }
+        serveQueue(at: now)
         forgetTimers()
     }
 
@@ -139,6 +141,14 @@ package struct Forwarder: ~Copyable, Engine {
     }
 
     package var nextWake: (moment: Moment, reason: WakeReason)? {
+        let timer = nextTimer
+        guard queue.count > 0, let deadline = queue.nextDeadline,
+            deadline < timer?.moment ?? .distantFuture
+        else { return timer }
+        return (deadline, .queueOver)
+    }
+
+    private var nextTimer: (moment: Moment, reason: WakeReason)? {
         switch (silences.min, ends.min) {
         case (let silence?, let end?):
             silence.moment < end.moment
@@ -160,7 +170,7 @@ package struct Forwarder: ~Copyable, Engine {
 
     // MARK: Asking
 
-    private mutating func ask(_ question: Question, _ client: ClientID, at now: Moment) {
+    mutating func ask(_ question: Question, _ client: ClientID, since: Moment, at now: Moment) {
         if question.group.upstreams.isEmpty {
             outputs.append(.fail(client, .noUpstream))
             return
@@ -176,10 +186,9 @@ package struct Forwarder: ~Copyable, Engine {
             return
         }
         guard makeRoom(for: question.sandbox, at: now) else {
-            outputs.append(.fail(client, .limit))
-            return
+            return enqueue(QueryQueue.Entry(question: question, client: client, since: since))
         }
-        begin(question, sharedKey, for: client, at: now)
+        begin(question, sharedKey, for: client, since: since, at: now)
     }
 
     /// Prefetches a cache entry that is about to expire.
@@ -189,19 +198,21 @@ package struct Forwarder: ~Copyable, Engine {
         guard !question.group.upstreams.isEmpty, shared[sharedKey] == nil,
             exchanges.count < limits.exchanges
         else { return }
-        begin(question, sharedKey, for: nil, at: now)
+        begin(question, sharedKey, for: nil, since: now, at: now)
     }
 
     private mutating func begin(
         _ question: Question,
         _ sharedKey: SharedKey,
         for client: ClientID?,
+        since: Moment,
         at now: Moment
     ) {
         nextNumber += 1
         let number = nextNumber
         let exchange = spares.popLast() ?? Exchange(question)
         exchange.begin(question, number: number, at: now)
+        exchange.askedAt = since
         order(question.group, into: &exchange.order)
         if !cache.isEmpty {
             key.load(question.name)
@@ -216,7 +227,7 @@ package struct Forwarder: ~Copyable, Engine {
         addLoad(1, to: question.sandbox)
         ends.insert(
             Timer(
-                moment: now.advanced(milliseconds: Self.exchangeMilliseconds),
+                moment: since.advanced(milliseconds: Self.exchangeMilliseconds),
                 subject: number,
                 reason: .exchangeOver
             )
