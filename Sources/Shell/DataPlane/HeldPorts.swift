@@ -8,8 +8,7 @@ import Synchronization
 /// Without that, a program could open a port whose connections all go to containers.
 final class HeldPorts: Sendable {
     private struct State {
-        var addresses: [IPv4Address] = []
-        var held: [NodePort: [HeldPort]] = [:]
+        var held: [NodePort: [IPv4Address: HeldPort]] = [:]
         var taken: [NodePort: Complaint] = [:]
     }
 
@@ -23,53 +22,90 @@ final class HeldPorts: Sendable {
     /// Runs in the node's namespace.
     func hold(_ tables: OverlayTables) {
         state.withLock { state in
-            let addresses = Self.addresses(in: tables.publishedAt)
-            if addresses != state.addresses { state = State(addresses: addresses) }
+            let hasPorts =
+                !tables.ports.isEmpty || tables.containers.contains { !$0.hostPorts.isEmpty }
+            let own = hasPorts ? Self.ownAddresses : []
+            var wanted: [NodePort: Set<IPv4Address>] = [:]
+            func want(_ port: NodePort, within limit: [CIDR]?) {
+                let all =
+                    port.address.map { [$0] }
+                    ?? Self.addresses(own, in: [tables.publishedAt] + (limit.map { [$0] } ?? []))
+                let both = wanted[port, default: []].union(all)
+                wanted[port] = both.contains(Self.anyAddress) ? [Self.anyAddress] : both
+            }
+            for container in tables.containers {
+                for port in container.hostPorts.keys {
+                    want(port, within: container.portLimits[port])
+                }
+            }
+            for port in tables.ports.keys where tables.mesh != nil {
+                want(port, within: tables.limits[port])
+            }
             state.taken = [:]
-            var wanted = Set(tables.containers.flatMap(\.hostPorts.keys))
-            if tables.mesh != nil { wanted.formUnion(tables.ports.keys) }
-            state.held = state.held.filter { wanted.contains($0.key) }
-            for port in wanted where state.held[port] == nil {
-                // The kernel has no such sockets unless a module is loaded.
-                if port.transport == .sctp { continue }
+            // First, since a socket at one address is in the way of one at all addresses.
+            for (port, sockets) in state.held {
+                state.held[port] = wanted[port].map { kept in
+                    sockets.filter { kept.contains($0.key) }
+                }
+            }
+            // The kernel has no sockets for SCTP unless a module is loaded.
+            for (port, addresses) in wanted where port.transport != .sctp {
                 do throws(SystemError) {
-                    let addresses = port.address.map { [$0] } ?? state.addresses
-                    state.held[port] = try addresses.map { address throws(SystemError) in
-                        try HeldPort(
+                    for address in addresses where state.held[port]?[address] == nil {
+                        state.held[port, default: [:]][address] = try HeldPort(
                             address,
                             port: port.number,
                             isStream: port.transport == .tcp
                         )
                     }
                 } catch {
-                    state.taken[port] = Self.reason(error, port)
+                    state.held[port] = nil
+                    state.taken[port] = Self.reason(
+                        error,
+                        port,
+                        others: addresses == [Self.anyAddress] ? own : []
+                    )
                 }
             }
         }
     }
 
-    /// The node's addresses in these blocks, or 0.0.0.0 for all.
-    private static func addresses(in blocks: [CIDR]) -> [IPv4Address] {
-        if blocks.contains(where: { $0.network == .v4(IPv4Address(0)) && $0.prefixBits == 0 }) {
-            return [IPv4Address(0)]
-        }
-        let all = ((try? NetworkInterfaces.addresses()) ?? []).map(\.address)
-        let own = (all + [.v4(IPv4Address(127, 0, 0, 1))]).compactMap { address in
-            if case .v4(let own) = address, blocks.contains(where: { $0.contains(address) }) {
-                own
-            } else {
-                nil as IPv4Address?
-            }
-        }
-        return Set(own).sorted()
+    private static let anyAddress = IPv4Address(0)
+
+    private static var ownAddresses: [IPv4Address] {
+        ((try? NetworkInterfaces.addresses()) ?? []).compactMap {
+            if case .v4(let own) = $0.address { own } else { nil }
+        } + [IPv4Address(127, 0, 0, 1)]
     }
 
-    private static func reason(_ error: SystemError, _ port: NodePort) -> Complaint {
+    /// The node's addresses that each list of blocks has, or 0.0.0.0 for all.
+    private static func addresses(_ own: [IPv4Address], in lists: [[CIDR]]) -> [IPv4Address] {
+        let limits = lists.filter {
+            !$0.contains { $0.network == .v4(anyAddress) && $0.prefixBits == 0 }
+        }
+        if limits.isEmpty { return [anyAddress] }
+        return own.filter { address in
+            limits.allSatisfy { $0.contains { $0.contains(.v4(address)) } }
+        }
+    }
+
+    private static func reason(
+        _ error: SystemError,
+        _ port: NodePort,
+        others: [IPv4Address]
+    ) -> Complaint {
         guard error.isAddressInUse else { return "\(error)" }
         let holder = PortHolder.find(port)
+        // Stopping systemd-resolved would end the machine's own DNS.
+        let isFreeElsewhere = others.contains {
+            port.number == 53 && !IPAddress.v4($0).isLoopback
+                && (try? HeldPort($0, port: 53, isStream: port.transport == .tcp)) != nil
+        }
         return Complaint(
             "already in use by \(holder.map { "\($0)" } ?? "another program")",
-            fix: "stop it, or publish another port"
+            fix: isFreeElsewhere
+                ? "publish it on one address of this node, with ADDRESS:53:53 in a Compose file or the label waggle.publish.53=ADDRESS"
+                : "stop it, or publish another port"
         )
     }
 }

@@ -83,3 +83,19 @@ check "a task has a port of its node" other 'ports: ["192.0.2.1:9001:80"]'
 check "it is scaled to nothing" docker service scale --detach other_a=0
 eventually "and ends" not prints Running docker service ps --format '{{.CurrentState}}' other_a
 check "its port is free at once" at 1 python3 -c 'import socket; socket.socket().bind(("192.0.2.1", 9001))'
+
+# Pi-hole's ports, beside a program at the address of systemd-resolved.
+stub() {
+    timeout 2m nsenter --net=/run/netns/node1 busybox httpd -f -h /etc -p 127.0.0.53:53 &
+    holder=$!
+    eventually "the stub listens" at 1 curl --noproxy '*' -fsS -m 3 127.0.0.53:53/services
+}
+hole() { up -p other -f - <<< "services: {a: {image: 'box:1', command: busybox httpd -f -h /bin -p 53, stop_signal: SIGKILL, ports: [$1]}}"; }
+stub
+check "port 53 of all addresses gets advice" refuses 'on one address.*ADDRESS:53:53' hole '"53:53"'
+check "which works" hole '"192.0.2.1:53:53/tcp", "192.0.2.1:53:53/udp"'
+check "the task answers" get -o /dev/null 192.0.2.1:53/sh
+{ kill "$holder" && wait "$holder"; } || true
+stub
+kill "$holder"
+check "UDP is free there too" at 1 python3 -c 'import socket; socket.socket(type=socket.SOCK_DGRAM).bind(("127.0.0.53", 53))'
