@@ -32,6 +32,19 @@ package enum AddressPools {
         return pools
     }
 
+    /// The same without the /16 of each private address, unless nothing else is left.
+    ///
+    /// A cloud's other subnets are in that block, and are reached by the default route.
+    package static func pools(
+        besides routes: [CIDR],
+        near addresses: [IPAddress],
+        subnetBits: Int
+    ) -> [CIDR] {
+        let blocks = addresses.filter { !$0.isV6 }.compactMap { CIDR(around: $0, prefixBits: 16) }
+        let apart = pools(besides: routes + blocks, subnetBits: subnetBits)
+        return apart.isEmpty ? pools(besides: routes, subnetBits: subnetBits) : apart
+    }
+
     /// A subnet for the gateway bridge; nil if all are taken.
     ///
     /// `taken`: the machine's routes, the engine's networks, and the pools of the swarm's networks. The candidates are

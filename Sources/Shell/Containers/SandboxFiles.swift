@@ -1,4 +1,4 @@
-import Base
+package import Base
 package import LinuxSystem
 package import Logging
 package import Names
@@ -152,7 +152,7 @@ package struct SandboxFiles: ~Copyable {
 
     /// The host's servers, including those behind the stub of systemd-resolved, which engines
     /// copy.
-    private static func hostServers() -> Set<IPAddress> {
+    package static func hostServers() -> Set<IPAddress> {
         var servers: Set<IPAddress> = []
         for path in ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"] {
             guard let bytes = try? TextFile.bytes(path: path, bytesMax: 1 << 20) else {

@@ -3,9 +3,12 @@ import Tasks
 import Agent
 import Base
 import Configuration
+import Containers
 import DataPlane
 import DockerWire
+import LinuxSystem
 import Logging
+import Names
 import Node
 import NodeStore
 import Overlay
@@ -69,7 +72,9 @@ final class LinuxMachine: Machine {
         let gateway =
             environment.settings.engineSocket != nil ? choice.subnet(besides: routes) : nil
         let taken = routes + choice.engineSubnets + [gateway].compactMap { $0 }
-        return (AddressPools.pools(besides: taken, subnetBits: bits), gateway)
+        let servers = await upstreams().defaults.map(\.address.address) + SandboxFiles.hostServers()
+        let own = try NetworkInterfaces.addresses().map(\.address)
+        return (AddressPools.pools(besides: taken, near: own + servers, subnetBits: bits), gateway)
     }
 
     func networks(of node: RunningNode) -> any TaskNetworks {
