@@ -209,6 +209,18 @@ struct ForwarderTests {
         #expect(bench.forwarder.inFlight == 8 && bench.failures.isEmpty)
     }
 
+    @Test("the replies of an engine's resolver are not cached", arguments: [true, false])
+    func engine(isEngines: Bool) throws {
+        var bench = Bench()
+        var upstream = Bench.upstream(1)
+        upstream.isEngines = isEngines
+        let question = try Bench.question(UpstreamGroup(id: 1, upstreams: [upstream]))
+        bench.ask(question)
+        bench.handle(.reply(attempt: bench.sent[0].number, Bench.answer(ttl: 86_400)))
+        let isCached = bench.cached(question) != nil
+        #expect(isCached != isEngines)
+    }
+
     @Test("a burst waits for its answers, and delays no other sandbox")
     func burst() throws {
         var bench = Bench(exchanges: 100)

@@ -136,7 +136,9 @@ struct SpecialNamesTests {
         #expect(given == .forward([inside]))
         let named = FoundSettings(upstreams: [UpstreamChoice(Self.nearServer, fromSandbox: true)])
         let found = try Self.outcome("www.example.net", found: named) { $0.isInternal = true }
-        #expect(found == .forward([inside]))
+        var engines = inside
+        engines.isEngines = true
+        #expect(found == .forward([engines]))
         let outside = FoundSettings(
             upstreams: [UpstreamChoice(Self.publicServer, fromSandbox: true)]
         )

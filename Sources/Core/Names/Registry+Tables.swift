@@ -189,12 +189,17 @@ extension Registry {
                 asked.map { choice in
                     // A sandbox at a plain address has no namespace other than the daemon's.
                     let isInside = (choice.fromSandbox || sandbox.isInternal) && hasNamespace
-                    return Upstream(
+                    var upstream = Upstream(
                         choice.address,
                         scope: choice.scope,
                         from: isInside ? .sandbox(sandbox.name) : .host,
                         isStreamOnly: choice.isStreamOnly
                     )
+                    // An engine has written it into the container's resolv.conf, and the host does not use it.
+                    upstream.isEngines =
+                        choice.fromSandbox && choice.address.address.isPrivate
+                        && found.upstreams.contains(choice)
+                    return upstream
                 }
             )
         }

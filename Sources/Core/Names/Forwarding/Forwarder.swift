@@ -361,7 +361,7 @@ package struct Forwarder: ~Copyable, Engine {
                 key,
                 exchange.question.selector,
                 reply,
-                secondsMax: upstream.isInSandbox ? 0 : upstream.isStub ? limits.stubSeconds : .max,
+                secondsMax: !upstream.isCached ? 0 : upstream.isStub ? limits.stubSeconds : .max,
                 name: exchange.question.name,
                 at: now
             )

@@ -16,6 +16,8 @@ package struct Upstream: Hashable, Comparable, Sendable {
     package let source: Source
     /// Whether it is asked over TCP only.
     package let isStreamOnly: Bool
+    /// Whether a container engine may run it, as podman does at the gateway of a network.
+    package var isEngines = false
 
     package init(
         _ address: SocketEndpoint,
@@ -32,8 +34,8 @@ package struct Upstream: Hashable, Comparable, Sendable {
     /// Whether it is a resolver on the same machine, which has its own cache.
     package var isStub: Bool { address.address.isLoopback }
 
-    /// Whether it runs in the sandbox itself, as dockerd's does, whose names change at any moment.
-    var isInSandbox: Bool { isStub && source != .host }
+    /// The names of an engine's resolver change at any moment, whatever their TTL; dockerd's runs in the sandbox.
+    var isCached: Bool { !isEngines && !(isStub && source != .host) }
 
     /// Hashes the address only: upstreams that differ only in other fields are rare, and every
     /// question needs several hashes.
@@ -54,7 +56,7 @@ package struct Upstream: Hashable, Comparable, Sendable {
     /// The daemon's namespace sorts before those of sandboxes.
     private var order: (String, String, Int) {
         let place = if case .sandbox(let name) = source { name } else { "" }
-        return (place, scope?.description ?? "", isStreamOnly ? 1 : 0)
+        return (place, scope?.description ?? "", (isStreamOnly ? 2 : 0) + (isEngines ? 1 : 0))
     }
 }
 
