@@ -10,7 +10,7 @@ struct DeployCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "deploy",
         abstract: "Run a Compose project on the swarm.",
-        // The parser would shorten so many options to one word.
+        // With more than 12 options, ArgumentParser prints only `<options>` in the usage line.
         usage: """
             waggle deploy [--file <file> ...] [--project-name <project-name>] [--env-file <env-file> ...] \
             [--profile <profile> ...] [--project-directory <project-directory>] [--pull <pull>] [--remove-orphans] \

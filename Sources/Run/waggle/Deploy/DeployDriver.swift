@@ -36,7 +36,7 @@ struct DeployDriver {
             case nil:
                 let now = Clock.now()
                 let due = max(engine.nextWake?.moment ?? now, now)
-                // The engine has chosen this pause.
+                // `Deploy` sets the time of its next poll or retry, and no input can arrive before that.
                 try await Task.sleep(for: .milliseconds(due.milliseconds(since: now)))
                 engine.wake(at: due)
             }
