@@ -48,7 +48,9 @@ extension TakeOver {
                 Self.repeatCommand + (hasUnknown ? " \(Self.acceptingFlag)" : "")
             ]
         return
-            (["project \(stack): \(causes.joined(separator: "; ")). Stop, copy and repeat:"]
+            ([
+                "project \(stack): \(causes.joined(separator: "; ")). Stop, copy and repeat; the copy replaces all files at the new path:"
+            ]
             + commands.map { "    " + $0 }
             + ["  To go on with this node's files instead, add \(Self.acceptingFlag)"]).joined(
                 separator: "\n"
