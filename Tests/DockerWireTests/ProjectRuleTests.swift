@@ -206,6 +206,35 @@ struct ProjectRuleTests {
         }
     }
 
+    @Test("after the old node's removal, a node that does not answer is not taken for an empty one")
+    func restoring() throws {
+        var swarm = try swarm()
+        try swarm.deploy(body("db", in: swarm, volume: "data"))
+        try swarm.run(seconds: 4)
+        let own = try swarm.id("a")
+        let moved = try body(
+            "db",
+            in: swarm,
+            volume: "data",
+            labels: ["waggle.project.node": "\(own)"]
+        )
+        _ = try swarm.propose([.removeNode(swarm.id("b"), isForced: true, blacklistUntil: .zero)])
+        let before = swarm.state
+        try swarm.deploy(moved)
+        let check = DeployCheck(
+            before: before,
+            after: swarm.state,
+            on: own,
+            takesOver: true,
+            acceptsDifference: false,
+            at: .zero
+        )
+        #expect(check.findings([:]).refusals.map { $0.contains("has not said") } == [true])
+        #expect(
+            check.findings([own: .init()]).refusals.map { $0.contains("no data in it") } == [true]
+        )
+    }
+
     @Test("a removed database stops after its client, and its home stays known")
     func removal() throws {
         var swarm = try swarm()

@@ -135,8 +135,14 @@ package struct DeployCheck: Sendable {
         if let why = known.takeOver?.difference(in: answers, to: node, in: state) {
             findings.refusals.append(why)
         }
-        findings.refusals += restored.compactMap { name in
-            unrestored(name, own.first { $0.name == name })
+        if answers[node] != nil {
+            findings.refusals += restored.compactMap { name in
+                unrestored(name, own.first { $0.name == name })
+            }
+        } else if !restored.isEmpty {
+            findings.refusals.append(
+                "this node has not said whether it has the restored volumes; see 'waggle status', and deploy again"
+            )
         }
         findings.notes += uncheckedNodes(answers)
         return findings
