@@ -116,7 +116,9 @@ package final class ZoneService: Sendable {
             verdict: set != nil
                 ? .answer : exists ? .noData : served.isComplete ? .nxDomain : .refused,
             rcode: exists ? "NOERROR" : served.isComplete ? "NXDOMAIN" : "SERVFAIL",
-            answers: set.map { set in set.data.map { "\(name). \(set.ttl) IN \(type) \($0.text)" } }
+            answers: set.map { set in
+                set.data.map { "\(name). \(set.ttl) IN \(type) \($0.text(as: type))" }
+            }
                 ?? []
         )
     }

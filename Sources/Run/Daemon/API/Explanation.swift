@@ -206,7 +206,7 @@ enum Explanation {
 
     private static func answers(_ set: RecordSet?, of name: DomainName) -> [String] {
         guard let set else { return [] }
-        return set.data.map { "\(owner(name)) \(set.ttl) IN \(set.type) \($0.text)" }
+        return set.data.map { "\(owner(name)) \(set.ttl) IN \(set.type) \($0.text(as: set.type))" }
     }
 
     private static func owner(_ name: DomainName) -> String {
