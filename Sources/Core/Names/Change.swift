@@ -10,6 +10,7 @@ package enum Change: Hashable, Sendable {
     case addEndpoints([Endpoint])
     case removeEndpoint(String)
     case drainEndpoint(String)
+    case undrainEndpoint(String)
     /// Only for an endpoint with a time to live.
     case renewEndpoint(String, until: Moment)
     case attach(DomainName, subnets: [CIDR], origin: Origin)

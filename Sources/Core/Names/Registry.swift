@@ -140,7 +140,8 @@ package struct Registry: ~Copyable {
         case .replaceSandbox(let sandbox): try check(replacement: sandbox)
         case .removeSandbox(let name): _ = try sandbox(name)
         case .addEndpoints(let list): try check(list)
-        case .removeEndpoint(let id), .drainEndpoint(let id), .renewEndpoint(let id, _):
+        case .removeEndpoint(let id), .drainEndpoint(let id), .undrainEndpoint(let id),
+            .renewEndpoint(let id, _):
             let endpoint = try self.endpoint(id)
             if case .renewEndpoint = change {
                 guard case .timeToLive = endpoint.tie else { throw .notRenewable(id) }
@@ -195,12 +196,8 @@ package struct Registry: ~Copyable {
             for endpoint in list { insert(endpoint, at: now, &effect) }
         case .removeEndpoint(let id):
             remove(endpoint: id, at: now, &effect)
-        case .drainEndpoint(let id):
-            endpoints.change(id) { $0.drained = true }
-            if let endpoint = endpoints[id] {
-                touch(endpoint, &effect)
-                effect.ownEndpoints.append(OwnEndpoint(network: endpoint.network, id: id))
-            }
+        case .drainEndpoint(let id): mark(id, &effect) { $0.drained = true }
+        case .undrainEndpoint(let id): mark(id, &effect) { $0.drained = false }
         case .renewEndpoint(let id, let until):
             if case .timeToLive(let seconds, _)? = endpoints[id]?.tie {
                 endpoints.change(id) { $0.tie = .timeToLive(seconds: seconds, until: until) }
@@ -215,6 +212,18 @@ package struct Registry: ~Copyable {
             if detachIfUnused(network, &effect) { return }
             declare(directory(of: network).subnets, of: network, &effect)
         }
+    }
+
+    /// Changes the condition of an own endpoint, whose names stay the same.
+    private mutating func mark(
+        _ id: String,
+        _ effect: inout Effect,
+        _ edit: (inout Endpoint) -> Void
+    ) {
+        endpoints.change(id, edit)
+        guard let endpoint = endpoints[id] else { return }
+        touch(endpoint, &effect)
+        effect.ownEndpoints.append(OwnEndpoint(network: endpoint.network, id: id))
     }
 
     /// A service of a network.

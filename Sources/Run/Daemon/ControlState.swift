@@ -306,7 +306,8 @@ extension Change {
         case .addSandbox(let sandbox), .replaceSandbox(let sandbox): "sandbox \(sandbox.name)"
         case .removeSandbox(let name): "sandbox \(name)"
         case .addEndpoints(let list): "\(list.count) endpoints"
-        case .removeEndpoint(let id), .drainEndpoint(let id), .renewEndpoint(let id, _):
+        case .removeEndpoint(let id), .drainEndpoint(let id), .undrainEndpoint(let id),
+            .renewEndpoint(let id, _):
             "endpoint \(id)"
         case .attach(let name, _, _), .detach(let name): "network \(name)"
         }

@@ -240,6 +240,8 @@ struct RegistryLog: ~Copyable {
             return ["op": "removeEndpoint", "id": .string(id)]
         case .drainEndpoint(let id):
             return ["op": "drain", "id": .string(id)]
+        case .undrainEndpoint(let id):
+            return ["op": "undrain", "id": .string(id)]
         case .renewEndpoint:
             // Not stored: after a restart every endpoint gets its full TTL again.
             return nil
@@ -288,6 +290,7 @@ struct RegistryLog: ~Copyable {
             for item in items { saved.take(.addEndpoints([try endpoint(item, at: now)])) }
         case "removeEndpoint": saved.take(.removeEndpoint(id))
         case "drain": saved.take(.drainEndpoint(id))
+        case "undrain": saved.take(.undrainEndpoint(id))
         case "attach":
             let attach = try NetworkAttach(record["value"] ?? .null)
             saved.take(RequestMapping.change(attach, origin: .command))

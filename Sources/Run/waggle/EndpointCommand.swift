@@ -5,10 +5,10 @@ struct EndpointCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "endpoint",
         abstract: "Manage endpoints: names and addresses on a network.",
-        subcommands: [Add.self, Drain.self, Renew.self, Remove.self, List.self]
+        subcommands: [Add.self, Drain.self, Undrain.self, Renew.self, Remove.self, List.self]
     )
 
-    func run() throws { throw ValidationError("add, drain, renew, rm or ls is missing") }
+    func run() throws { throw ValidationError("add, drain, undrain, renew, rm or ls is missing") }
 
     struct Drain: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
@@ -22,6 +22,20 @@ struct EndpointCommand: ParsableCommand {
         func run() async throws {
             let daemon = socket.daemon(for: "endpoint", "drain")
             _ = try await daemon.send("POST", ["endpoints", id, "drain"])
+        }
+    }
+
+    struct Undrain: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "undrain",
+            abstract: "Include a drained endpoint in answers again."
+        )
+        @Argument(help: "Endpoint id.") var id: String
+        @OptionGroup var socket: SocketOption
+
+        func run() async throws {
+            let daemon = socket.daemon(for: "endpoint", "undrain")
+            _ = try await daemon.send("POST", ["endpoints", id, "undrain"])
         }
     }
 

@@ -21,6 +21,7 @@ package enum WaggleRoute: Sendable, Hashable {
     case addEndpoints([EndpointRequest], isList: Bool)
     case removeEndpoint(id: String)
     case drainEndpoint(id: String)
+    case undrainEndpoint(id: String)
     case renewEndpoint(id: String)
     case attachNetwork(NetworkAttach)
     case detachNetwork(name: String)
@@ -167,6 +168,7 @@ package enum WaggleRoute: Sendable, Hashable {
         let route: WaggleRoute
         switch (path[0], path[2]) {
         case ("endpoints", "drain"): route = .drainEndpoint(id: path[1])
+        case ("endpoints", "undrain"): route = .undrainEndpoint(id: path[1])
         case ("endpoints", "renew"): route = .renewEndpoint(id: path[1])
         case ("keys", "use"): route = .gossip(.useKey(path[1]))
         default: throw .notFound(request.path)

@@ -34,6 +34,7 @@ package struct SavedObjects: Sendable {
             for endpoint in list { endpointsByID[endpoint.id] = endpoint }
         case .removeEndpoint(let id): remove(endpoint: id)
         case .drainEndpoint(let id): endpointsByID[id]?.drained = true
+        case .undrainEndpoint(let id): endpointsByID[id]?.drained = false
         case .renewEndpoint: break
         case .attach(let name, let subnets, _): subnetsByNetwork[name] = subnets
         case .detach(let name): subnetsByNetwork[name] = nil

@@ -163,6 +163,9 @@ extension ControlState {
         case .drainEndpoint(let id):
             try commit(.drainEndpoint(id))
             return .done
+        case .undrainEndpoint(let id):
+            try commit(.undrainEndpoint(id))
+            return .done
         case .renewEndpoint(let id):
             try renew(id)
             return .done
