@@ -175,7 +175,7 @@ struct StateTests {
     @Test("every acknowledged endpoint survives a kill at a random moment")
     func randomKills() async throws {
         let adding = """
-            while id=$("$0" endpoint add --network n --name "x$1" --ip 10.0.0.1); do
+            while id=$("$0" endpoint add --network n --name "x$1-$$-${id-0}" --ip 10.0.0.1); do
                 echo "$id"
             done 2> /dev/null
             """

@@ -95,6 +95,16 @@ package struct Endpoint: Sendable {
         more = details == Details() ? nil : More(details)
     }
 
+    /// Whether both have the same names, addresses and ports, whatever their owners and conditions.
+    func hasSameRecords(as other: Endpoint) -> Bool {
+        (network, name, ipv4, ipv6, service) == (
+            other.network, other.name, other.ipv4, other.ipv6, other.service
+        )
+            && (aliases, taskAliases, containerID, ports) == (
+                other.aliases, other.taskAliases, other.containerID, other.ports
+            )
+    }
+
     /// Its addresses, IPv4 first.
     package var addresses: [IPAddress] {
         var list: [IPAddress] = []
@@ -191,6 +201,13 @@ package enum Tie: Hashable, Sendable {
     case process(pid: Int32, startTime: UInt64)
     /// Expires at `until` unless it is renewed for another `seconds`.
     case timeToLive(seconds: UInt32, until: Moment)
+
+    /// Compares without the time of the last renewal.
+    func isSame(as other: Tie) -> Bool {
+        guard case .timeToLive(let seconds, _) = self, case .timeToLive(let otherSeconds, _) = other
+        else { return self == other }
+        return seconds == otherSeconds
+    }
 }
 
 /// The source of a sandbox, endpoint or network.

@@ -188,6 +188,8 @@ struct ControlState: ~Copyable {
     }
 
     /// Adds endpoints for a command, all or none; returns their ids.
+    ///
+    /// An endpoint that exists with the same values is only renewed.
     mutating func add(_ requests: [EndpointRequest]) throws(Failure) -> [String] {
         let now = Clock.now()
         var endpoints: [Endpoint] = []
@@ -216,8 +218,20 @@ struct ControlState: ~Copyable {
             if let problem = runKeeper() { throw Self.refusal(of: request, problem) }
             held.append(Int32(number))
         }
-        try commit(.addEndpoints(endpoints))
-        return endpoints.map { $0.id }
+        var ids: [String] = []
+        var new: [Endpoint] = []
+        var renewals: [Change] = []
+        for (request, endpoint) in zip(requests, endpoints) {
+            let known = registry.original(of: endpoint, hasID: request.id != nil)
+            ids.append(known?.id ?? endpoint.id)
+            if known == nil { new.append(endpoint) }
+            if let known, case .timeToLive(_, let until) = endpoint.tie {
+                renewals.append(.renewEndpoint(known.id, until: until))
+            }
+        }
+        try check(.addEndpoints(new))
+        try save([.addEndpoints(new)] + renewals)
+        return ids
     }
 
     private static func refusal(
