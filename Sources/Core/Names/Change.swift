@@ -11,6 +11,8 @@ package enum Change: Hashable, Sendable {
     case removeEndpoint(String)
     case drainEndpoint(String)
     case undrainEndpoint(String)
+    /// The result of an endpoint's check, which is not stored.
+    case setHealth(String, CheckResult?)
     /// Only for an endpoint with a time to live.
     case renewEndpoint(String, until: Moment)
     case attach(DomainName, subnets: [CIDR], origin: Origin)

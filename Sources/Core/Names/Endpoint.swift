@@ -28,6 +28,7 @@ package struct Endpoint: Sendable {
         var ports: [ServicePort] = []
         var tie: Tie = .static
         var gossip: RemoteOrigin?
+        var health: CheckResult?
     }
 
     /// On the heap, so that reading one field does not copy all of them.
@@ -89,6 +90,12 @@ package struct Endpoint: Sendable {
         set { change { $0.gossip = newValue } }
     }
 
+    /// The last result of its check; nil before the first one.
+    package var health: CheckResult? {
+        get { more?.details.health }
+        set { change { $0.health = newValue } }
+    }
+
     private mutating func change(_ edit: (inout Details) -> Void) {
         var details = more?.details ?? Details()
         edit(&details)
@@ -123,10 +130,14 @@ extension Endpoint {
         case drained
         /// Its node does not answer.
         case suspected
+        /// Its check fails, or its container is unhealthy.
+        case failing
+        case drainedAndFailing = "drained,failing"
     }
 
     package var condition: Condition {
-        isSuspected ? .suspected : drained ? .drained : isStarting ? .starting : .active
+        if health?.isFailing == true { return drained ? .drainedAndFailing : .failing }
+        return isSuspected ? .suspected : drained ? .drained : isStarting ? .starting : .active
     }
 }
 

@@ -141,6 +141,7 @@ package struct Registry: ~Copyable {
         case .removeSandbox(let name): _ = try sandbox(name)
         case .addEndpoints(let list): try check(list)
         case .removeEndpoint(let id), .drainEndpoint(let id), .undrainEndpoint(let id),
+            .setHealth(let id, _),
             .renewEndpoint(let id, _):
             let endpoint = try self.endpoint(id)
             if case .renewEndpoint = change {
@@ -198,6 +199,7 @@ package struct Registry: ~Copyable {
             remove(endpoint: id, at: now, &effect)
         case .drainEndpoint(let id): mark(id, &effect) { $0.drained = true }
         case .undrainEndpoint(let id): mark(id, &effect) { $0.drained = false }
+        case .setHealth(let id, let result): mark(id, &effect) { $0.health = result }
         case .renewEndpoint(let id, let until):
             if case .timeToLive(let seconds, _)? = endpoints[id]?.tie {
                 endpoints.change(id) { $0.tie = .timeToLive(seconds: seconds, until: until) }

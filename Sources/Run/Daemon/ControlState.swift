@@ -321,6 +321,7 @@ extension Change {
         case .removeSandbox(let name): "sandbox \(name)"
         case .addEndpoints(let list): "\(list.count) endpoints"
         case .removeEndpoint(let id), .drainEndpoint(let id), .undrainEndpoint(let id),
+            .setHealth(let id, _),
             .renewEndpoint(let id, _):
             "endpoint \(id)"
         case .attach(let name, _, _), .detach(let name): "network \(name)"

@@ -242,6 +242,7 @@ struct RegistryLog: ~Copyable {
             return ["op": "drain", "id": .string(id)]
         case .undrainEndpoint(let id):
             return ["op": "undrain", "id": .string(id)]
+        case .setHealth: return nil
         case .renewEndpoint:
             // Not stored: after a restart every endpoint gets its full TTL again.
             return nil

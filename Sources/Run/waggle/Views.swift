@@ -26,7 +26,7 @@ package enum Views {
                 Table.cell(endpoint["id"]), Table.cell(endpoint["network"]),
                 Table.cell(endpoint["name"]), both(endpoint, "ip", "ip6"),
                 Table.cell(endpoint["service"]), both(endpoint, "vip", "vip6"),
-                tie(endpoint["tie"]), endpoint["drained"]?.boolValue == true ? "drained" : "active",
+                tie(endpoint["tie"]), state(of: endpoint, otherwise: "active"),
                 Table.age(endpoint["ageSeconds"]?.intValue),
             ]
         }
@@ -47,12 +47,11 @@ package enum Views {
     package static func records(_ document: JSONValue) -> String {
         let header = ["NETWORK", "NAME", "TYPE", "VALUE", "TTL", "OWNER", "PATH", "AGE", "STATE"]
         return table(document, header) { record in
-            let marks = ["drained", "overruled", "static"].filter { record[$0]?.boolValue == true }
-            return ["network", "name", "type", "value", "ttl", "owner", "path"].map {
+            ["network", "name", "type", "value", "ttl", "owner", "path"].map {
                 Table.cell(record[$0])
             } + [
                 Table.age(record["ageSeconds"]?.intValue),
-                marks.isEmpty ? "-" : marks.joined(separator: ","),
+                state(of: record, otherwise: "-"),
             ]
         }
     }
@@ -183,6 +182,15 @@ package enum Views {
         var table = Table(header)
         for element in document.arrayValue ?? [] { table.add(row(element)) }
         return table.text
+    }
+
+    /// The marks of an endpoint or a record, and the last result of its check.
+    private static func state(of object: JSONValue, otherwise plain: String) -> String {
+        let marks = ["drained", "failing", "overruled", "static"].filter {
+            object[$0]?.boolValue == true
+        }
+        let result = object["lastCheck"]?.stringValue.map { " (\($0))" } ?? ""
+        return (marks.isEmpty ? plain : marks.joined(separator: ",")) + result
     }
 
     private static func both(_ object: JSONValue, _ first: String, _ second: String) -> String {

@@ -196,6 +196,7 @@ package struct EndpointReport: Sendable, Hashable {
     package var ageSeconds: Int
     /// Remaining seconds of an endpoint with a TTL.
     package var secondsLeft: Int?
+    package var health: CheckResult?
 
     package init(
         id: String,
@@ -223,6 +224,7 @@ package struct EndpointReport: Sendable, Hashable {
             "aliases": .strings(request.aliases), "taskAliases": .strings(request.taskAliases),
             "containerId": .optional(request.containerID),
             "ports": .strings(request.ports.map { $0.description }), "tie": tie,
+            "failing": .bool(health?.isFailing ?? false), "lastCheck": .optional(health?.output),
             "drained": .bool(isDrained), "origin": .string(origin.rawValue),
             "ageSeconds": .integer(ageSeconds),
         ]
@@ -303,6 +305,7 @@ package struct RecordReport: Sendable, Hashable {
     package var path: Path
     /// Whether the record is not answered, because the service keeps other virtual addresses.
     package var isOverruled = false
+    package var health: CheckResult?
     package var ageSeconds: Int
     package var isDrained: Bool
     /// Whether the endpoint depends on no sandbox, process or TTL.
@@ -343,6 +346,7 @@ package struct RecordReport: Sendable, Hashable {
             "path": .string(path.rawValue),
             "ageSeconds": .integer(ageSeconds), "drained": .bool(isDrained),
             "static": .bool(isStatic), "overruled": .bool(isOverruled),
+            "failing": .bool(health?.isFailing ?? false), "lastCheck": .optional(health?.output),
             "endpoint": .optional(endpoint),
         ]
     }

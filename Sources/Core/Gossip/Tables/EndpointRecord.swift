@@ -36,6 +36,8 @@ package struct EndpointRecord: Hashable, Sendable {
     private struct Marks: Hashable, Sendable {
         var isDisabled = false
         var isStarting = false
+        var isFailing = false
+        var checkOutput: [UInt8] = []
     }
 
     /// Field 1, which every record has.
@@ -85,6 +87,18 @@ package struct EndpointRecord: Hashable, Sendable {
     package var isStarting: Bool {
         get { marks.isStarting }
         set { marks.isStarting = newValue }
+    }
+
+    /// Field 110: the endpoint fails its check.
+    package var isFailing: Bool {
+        get { marks.isFailing }
+        set { marks.isFailing = newValue }
+    }
+
+    /// Field 111: the last result of its check; empty without one.
+    package var checkOutput: [UInt8] {
+        get { marks.checkOutput }
+        set { marks.checkOutput = newValue }
     }
 }
 

@@ -36,6 +36,12 @@ extension Endpoint {
         ports = record.ports.compactMap { Self.port($0) }
         drained = record.isDisabled
         isStarting = record.isStarting
+        if record.isFailing || !record.checkOutput.isEmpty {
+            health = CheckResult(
+                isFailing: record.isFailing,
+                output: String(decoding: record.checkOutput, as: UTF8.self)
+            )
+        }
     }
 
     private static func name(_ bytes: [UInt8]) -> DomainName? {
@@ -108,6 +114,8 @@ extension EndpointRecord {
         }
         isDisabled = endpoint.drained
         isStarting = endpoint.isStarting
+        isFailing = endpoint.health?.isFailing ?? false
+        checkOutput = Array((endpoint.health?.output ?? "").utf8)
     }
 }
 

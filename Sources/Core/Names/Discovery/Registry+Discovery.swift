@@ -82,6 +82,7 @@ extension Registry {
         var endpoint = endpoint
         endpoint.addedAt = known.addedAt
         endpoint.drained = known.drained
+        endpoint.health = known.health
         endpoint.isSuspected = known.isSuspected
         endpoint.gossip = known.gossip
         return endpoint == known
@@ -218,7 +219,7 @@ extension Registry {
             let known = networks[network]?.remotePlaces[id].map { endpoints[$0] }
             if let known, isSame(endpoint, as: known),
                 known.gossip?.owner == endpoint.gossip?.owner,
-                known.drained == endpoint.drained
+                known.drained == endpoint.drained, known.health == endpoint.health
             {
                 continue
             }

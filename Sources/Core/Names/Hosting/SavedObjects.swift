@@ -35,7 +35,7 @@ package struct SavedObjects: Sendable {
         case .removeEndpoint(let id): remove(endpoint: id)
         case .drainEndpoint(let id): endpointsByID[id]?.drained = true
         case .undrainEndpoint(let id): endpointsByID[id]?.drained = false
-        case .renewEndpoint: break
+        case .renewEndpoint, .setHealth: break
         case .attach(let name, let subnets, _): subnetsByNetwork[name] = subnets
         case .detach(let name): subnetsByNetwork[name] = nil
         }

@@ -51,6 +51,7 @@ extension Explanation {
             case .active: isChosen ? "" : ": its service has another address"
             case .starting: ": it is not healthy yet"
             case .drained: ": it is drained, because it is stopping or by command"
+            case .failing, .drainedAndFailing: ": it fails its check"
             case .suspected: ": its node does not answer"
             }
         let last = isChosen && !why.isEmpty ? ", but no other task is better" : ""

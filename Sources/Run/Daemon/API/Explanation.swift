@@ -249,11 +249,14 @@ enum Explanation {
                     + (record.isDrained ? ", drained" : "")
                     + (record.isOverruled
                         ? ", not answered: the service has other addresses" : "")
+                let health = record.health.map {
+                    ($0.isFailing ? ", failing" : "") + ", last check: \($0.output)"
+                }
                 let source = record.endpoint.map { "endpoint \($0)" } ?? "a zone file"
                 return .init(
                     "record",
                     "\(record.type) \(record.value) from \(source) of node \(record.owner), "
-                        + "\(record.ageSeconds) s old\(marks)"
+                        + "\(record.ageSeconds) s old\(marks)\(health ?? "")"
                 )
             }
         }

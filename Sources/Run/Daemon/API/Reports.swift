@@ -96,7 +96,7 @@ enum Reports {
             if case .timeToLive(_, let until) = endpoint.tie {
                 left = Int(until.milliseconds(since: now) / 1000)
             }
-            return EndpointReport(
+            var report = EndpointReport(
                 id: endpoint.id,
                 request: RequestMapping.request(endpoint),
                 origin: endpoint.origin,
@@ -104,6 +104,8 @@ enum Reports {
                 ageSeconds: Int(now.milliseconds(since: endpoint.addedAt) / 1000),
                 secondsLeft: left
             )
+            report.health = endpoint.health
+            return report
         }
     }
 
@@ -129,7 +131,7 @@ enum Reports {
     /// All records with the endpoint that provides each.
     ///
     /// A value that several endpoints share, such as the VIP of a service, is listed once, with
-    /// the first endpoint.
+    /// the first endpoint, unless the results of their checks differ.
     static func records(
         of network: DomainName?,
         _ state: borrowing ControlState
@@ -202,9 +204,12 @@ enum Reports {
         let isOfService = isOfService(owner, endpoint)
         for set in derivation.records(of: owner, from: [endpoint]).sets where !set.isUnderNetwork {
             for data in set.data
-            where seen.insert(["\(owner)", "\(set.type)", data.text]).inserted {
+            where seen.insert(["\(owner)", "\(set.type)", data.text, endpoint.health?.output ?? ""])
+                .inserted
+            {
                 var report = report(owner, set, data, endpoint, state)
                 report.isOverruled = isOverruled && isOfService
+                report.health = endpoint.health
                 reports.append(report)
             }
         }
@@ -244,7 +249,7 @@ enum Reports {
             owner: self.owner(of: endpoint, state),
             path: RecordReport.Path(endpoint.gossip?.path ?? .own),
             ageSeconds: Int(Clock.now().milliseconds(since: endpoint.addedAt) / 1000),
-            isDrained: endpoint.condition != .active,
+            isDrained: ![.active, .failing].contains(endpoint.condition),
             isStatic: endpoint.tie == .static && endpoint.gossip == nil,
             endpoint: endpoint.id
         )

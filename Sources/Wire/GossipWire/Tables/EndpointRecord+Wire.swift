@@ -25,12 +25,13 @@ extension EndpointRecord {
             switch field.number {
             case 4: firstVirtual = bytes.address(try field.range())
             case 5: first = bytes.address(try field.range())
-            case 1, 2, 3, 103, 105, 106, 107: try read(name: field, bytes)
+            case 1, 2, 3, 103, 105, 106, 107, 111: try read(name: field, bytes)
             case 6, 102: try read(port: field, bytes)
             case 7, 8, 108: try read(alias: field, bytes)
             case 100, 104: try read(address: field, bytes)
             case 9: isDisabled = try field.flag()
             case 109: isStarting = try field.flag()
+            case 110: isFailing = try field.flag()
             case 101: weight = UInt32(clamping: try field.integer())
             default: continue
             }
@@ -66,6 +67,7 @@ extension EndpointRecord {
         case 2, 106: serviceName = text
         case 3, 107: serviceID = text
         case 103: zone = text
+        case 111: checkOutput = text
         default: containerID = text
         }
     }
@@ -132,6 +134,8 @@ extension EndpointRecord {
         for address in moreVirtualAddresses { out.append(field: 104, text: address.description) }
         out.append(field: 105, bytes: containerID)
         out.append(field: 109, flag: isStarting)
+        out.append(field: 110, flag: isFailing)
+        out.append(field: 111, bytes: checkOutput)
         return out
     }
 }
