@@ -45,9 +45,9 @@ package struct Deadlines<Subject: Hashable & Comparable & Sendable>: Sendable {
     }
 
     /// Removes the subjects that are due by `now`, in order of deadline and subject.
-    package mutating func takeDue(at now: Moment) -> [Subject] {
+    package mutating func takeDue(at now: Moment, limit: Int = .max) -> [Subject] {
         var due: [Subject] = []
-        while let moment = earliest(), moment <= now, let entry = heap.popMin() {
+        while due.count < limit, let moment = earliest(), moment <= now, let entry = heap.popMin() {
             current[entry.subject] = nil
             due.append(entry.subject)
         }

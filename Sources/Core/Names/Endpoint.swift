@@ -28,6 +28,7 @@ package struct Endpoint: Sendable {
         var ports: [ServicePort] = []
         var tie: Tie = .static
         var gossip: RemoteOrigin?
+        var check: EndpointCheck?
         var health: CheckResult?
     }
 
@@ -88,6 +89,12 @@ package struct Endpoint: Sendable {
     package var gossip: RemoteOrigin? {
         get { more?.details.gossip }
         set { change { $0.gossip = newValue } }
+    }
+
+    /// How this node probes it; nil for the endpoints of other nodes.
+    package var check: EndpointCheck? {
+        get { more?.details.check }
+        set { change { $0.check = newValue } }
     }
 
     /// The last result of its check; nil before the first one.

@@ -52,7 +52,8 @@ extension Registry {
     /// `hasID`: whether the command has chosen the id, which then has to be the same too.
     package func original(of endpoint: Endpoint, hasID: Bool) -> Endpoint? {
         func isSame(_ known: Endpoint) -> Bool {
-            known.origin == .command && known.hasSameRecords(as: endpoint)
+            known.origin == .command && known.check == endpoint.check
+                && known.hasSameRecords(as: endpoint)
                 && known.tie.isSame(as: endpoint.tie)
         }
         if hasID { return endpoints[endpoint.id].flatMap { isSame($0) ? $0 : nil } }

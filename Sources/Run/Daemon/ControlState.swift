@@ -62,7 +62,7 @@ struct ControlState: ~Copyable {
     let queryLog: QueryLogWriter?
     var host: ContainerHost
     var publication = Publication()
-    var awaited = AwaitedAddresses<EndpointRequest>()
+    var upkeep = EndpointUpkeep()
     var gossip = GossipState()
     var waiters = Waiters()
     /// Nil unless virtual addresses that were added by hand are balanced.
@@ -127,6 +127,10 @@ struct ControlState: ~Copyable {
     private mutating func show(_ effect: Effect) {
         publish(effect)
         tell(.applied(effect))
+        let now = Clock.now()
+        for own in effect.ownEndpoints {
+            upkeep.checks.follow(own.id, registry.endpoints[own.id], at: now)
+        }
     }
 
     /// Lets queries and waiting requests see a change.
@@ -263,8 +267,8 @@ struct ControlState: ~Copyable {
         let hasWork = saved.isBeingRewritten
         let moments = [
             hasWork ? now : nil, registry.nextWake(), keeper.nextWake?.moment, waiters.nextWake,
-            host.upstreams.due, awaited.nextWake, gossip.tables.nextWake, saved.nextCatchUp,
-            saved.nextFlush,
+            host.upstreams.due, upkeep.awaited.nextWake, gossip.tables.nextWake, saved.nextCatchUp,
+            saved.nextFlush, upkeep.checks.nextWake(),
         ]
         return moments.compactMap { $0 }.min()
     }
@@ -281,13 +285,16 @@ struct ControlState: ~Copyable {
         keeper.wakeIfDue(at: now)
         runKeeper()
         if let due = host.upstreams.due, due <= now { rereadHostUpstreams() }
-        if let due = awaited.nextWake, due <= now { lookForAddresses(at: now) }
+        if let due = upkeep.awaited.nextWake, due <= now { lookForAddresses(at: now) }
+        upkeep.checks.wake(at: now)
+        runChecks()
         wakeGossip(at: now)
     }
 
     /// Takes the events of descriptors, by their tokens.
     mutating func take(_ tokens: [UInt64]) {
         let events = ContainerWatch.events(of: tokens)
+        takeProbes(events.others)
         if !events.endedProcesses.isEmpty {
             keeper.handle(.ended(events.endedProcesses), at: Clock.now())
             runKeeper()

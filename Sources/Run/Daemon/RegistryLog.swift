@@ -262,7 +262,10 @@ struct RegistryLog: ~Copyable {
         var request = RequestMapping.request(endpoint)
         request.aliases.removeAll { !NameRule.isName($0) }
         request.taskAliases.removeAll { !NameRule.isName($0) }
+        request.check = nil
         var item: JSONValue = ["endpoint": request.json]
+        item["check"] = endpoint.check.map { .string("\($0)") }
+        item["checkInterval"] = endpoint.check.map { .integer($0.intervalSeconds) }
         for (key, names) in [("aliases", endpoint.aliases), ("taskAliases", endpoint.taskAliases)]
         where names.contains(where: \.isWildcard) {
             item[key] = .strings(names.map { "\($0)" })
@@ -356,6 +359,11 @@ struct RegistryLog: ~Copyable {
         if let all = try names("aliases") { endpoint.aliases = all }
         if let all = try names("taskAliases") { endpoint.taskAliases = all }
         endpoint.drained = item["drained"] == .bool(true)
+        if let text = item["check"]?.stringValue, let seconds = item["checkInterval"]?.intValue {
+            guard EndpointCheck.intervals.contains(seconds) else { throw ReplayError.shape }
+            endpoint.check = EndpointCheck(text)
+            endpoint.check?.intervalSeconds = seconds
+        }
         endpoint.isStarting = item["starting"] == .bool(true)
         return endpoint
     }

@@ -50,6 +50,10 @@ extension EndpointCommand {
                 valueName: "seconds"
             )
         ) var ttl: Int?
+        @Option(help: "Probe the endpoint's address: tcp:PORT or http:PORT/PATH.") var check:
+            String?
+        @Option(help: ArgumentHelp("Time between two probes; 10 by default.", valueName: "seconds"))
+        var checkInterval: Int?
         @Option(help: "JSON array of endpoints, '-' for stdin; adds all or none.")
         var file: String?
         @OptionGroup var json: JSONFlag
@@ -79,13 +83,14 @@ extension EndpointCommand {
             let texts: [(String, String?)] = [
                 ("network", network), ("name", name), ("ip", ip), ("ip6", ip6),
                 ("service", service), ("serviceId", serviceId), ("vip", vip), ("vip6", vip6),
-                ("containerId", containerId), ("id", id), ("sandbox", sandbox),
+                ("containerId", containerId), ("id", id), ("sandbox", sandbox), ("check", check),
             ]
             for (key, text) in texts { body[key] = text.map { .string($0) } }
             let lists = [("alias", alias), ("taskAlias", taskAlias), ("port", port)]
             for (key, list) in lists where !list.isEmpty { body[key] = .strings(list) }
             body["pid"] = pid.map { .integer($0) }
             body["ttl"] = ttl.map { .integer($0) }
+            body["checkInterval"] = checkInterval.map { .integer($0) }
             return body
         }
 

@@ -7,6 +7,7 @@ package struct ContainerHost: ~Copyable {
     package var files: SandboxFiles
     package var store: SocketStore
     package var upstreams: HostUpstreams
+    package var probes = EndpointProbes()
 
     /// `inherited`: sockets that the service manager kept from an earlier process.
     package init(

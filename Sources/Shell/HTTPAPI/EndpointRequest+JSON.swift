@@ -35,6 +35,7 @@ extension EndpointRequest {
         ports = try reader.list("port", plural: "ports", as: ServicePort.wanted) { ServicePort($0) }
         id = try reader.id("id")
         tie = try Self.tie(&reader)
+        check = try Self.check(&reader)
         try reader.finish()
         try requireAddress(reader)
         try requireService(reader)
@@ -91,6 +92,17 @@ extension EndpointRequest {
         }
     }
 
+    private static func check(_ reader: inout ObjectReader) throws(FieldError) -> EndpointCheck? {
+        let wanted = "tcp:PORT or http:PORT/PATH"
+        var check = try reader.parsed("check", as: wanted) { EndpointCheck($0) }
+        guard let seconds = try reader.int("checkInterval", in: EndpointCheck.intervals) else {
+            return check
+        }
+        if check == nil { throw reader.missing("check", allowed: wanted) }
+        check?.intervalSeconds = seconds
+        return check
+    }
+
     private static func tie(_ reader: inout ObjectReader) throws(FieldError) -> Tie {
         let sandbox = try reader.name("sandbox")
         let pid = try reader.int("pid", in: 1...SandboxRequest.pidMax)
@@ -135,6 +147,8 @@ extension EndpointRequest {
             json[key] = text.map { .string($0) }
         }
         if findsAddress { json["findAddress"] = .bool(true) }
+        json["check"] = check.map { .string("\($0)") }
+        json["checkInterval"] = check.map { .integer($0.intervalSeconds) }
         if !aliases.isEmpty { json["alias"] = .strings(aliases) }
         if !taskAliases.isEmpty { json["taskAlias"] = .strings(taskAliases) }
         if !ports.isEmpty { json["port"] = .strings(ports.map { $0.description }) }

@@ -45,6 +45,11 @@ package struct SystemError: Error, Hashable, Sendable, CustomStringConvertible {
 
     package var isNotConnected: Bool { code == ENOTCONN }
     package var isRefused: Bool { code == ECONNREFUSED }
+    /// Whether a connection has failed at its other end or on the way there, and not on this machine.
+    package var isOfPeer: Bool {
+        [ECONNREFUSED, ECONNRESET, EPIPE, ETIMEDOUT, EHOSTUNREACH, EHOSTDOWN, ENETUNREACH, EACCES]
+            .contains(code)
+    }
     package var isAddressInUse: Bool { code == EADDRINUSE }
     /// The datagram exceeds the interface's MTU.
     package var isTooLong: Bool { code == EMSGSIZE }

@@ -113,7 +113,9 @@ package struct FilePlan: Sendable {
                 // The file does not define age and draining, so these stay.
                 endpoint.addedAt = old.addedAt
                 endpoint.drained = old.drained
-                if endpoint.addresses == old.addresses { endpoint.health = old.health }
+                if endpoint.addresses == old.addresses, endpoint.check == old.check {
+                    endpoint.health = old.health
+                }
                 if case .timeToLive = old.tie { endpoint.tie = old.tie }
             }
             wanted[endpoint.id] = endpoint

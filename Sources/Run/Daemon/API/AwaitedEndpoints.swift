@@ -21,17 +21,17 @@ extension ControlState {
             }
         }
         let limit = AwaitedAddresses<EndpointRequest>.itemsMax
-        guard awaited.count + late.count <= limit else {
+        guard upkeep.awaited.count + late.count <= limit else {
             throw .refused(.tooManyEndpoints(limit: limit))
         }
         let ready = named.filter { !$0.findsAddress }
         if !ready.isEmpty { _ = try add(ready) }
         for request in late {
             // A second call of the hook replaces its first request.
-            _ = awaited.remove {
+            _ = upkeep.awaited.remove {
                 $0.tie == request.tie && $0.network == request.network && $0.name == request.name
             }
-            awaited.add([request], at: Clock.now())
+            upkeep.awaited.add([request], at: Clock.now())
         }
         return named.compactMap(\.id)
     }
@@ -39,7 +39,7 @@ extension ControlState {
     /// Looks into the namespaces of the containers.
     mutating func lookForAddresses(at now: Moment) {
         let places = registry.sandboxes
-        let outcomes = awaited.look(at: now) { request in
+        let outcomes = upkeep.awaited.look(at: now) { request in
             switch request.tie {
             case .sandbox(let name): places[name].map { addresses(in: $0.place.namespacePath) }
             case .pid(let pid): addresses(in: "/proc/\(pid)/ns/net")

@@ -156,7 +156,7 @@ extension ControlState {
             let body: JSONValue = isList ? ["ids": .strings(ids)] : ["id": .optional(ids.first)]
             return .json(body, status: 201, index: waiters.index)
         case .removeEndpoint(let id):
-            if awaited.remove(where: { $0.id == id }) { return .done }
+            if upkeep.awaited.remove(where: { $0.id == id }) { return .done }
             try refuseFileObject(registry.endpoints[id]?.origin, "endpoint \(id)")
             try commit(.removeEndpoint(id))
             return .done

@@ -88,6 +88,7 @@ enum RequestMapping {
         endpoint.taskAliases = request.taskAliases.map(name)
         endpoint.containerID = request.containerID
         endpoint.ports = request.ports
+        endpoint.check = request.check
         endpoint.origin = origin
         endpoint.addedAt = now
         switch request.tie {
@@ -158,6 +159,7 @@ enum RequestMapping {
         request.taskAliases = endpoint.taskAliases.map { "\($0)" }
         request.containerID = endpoint.containerID
         request.ports = endpoint.ports
+        request.check = endpoint.check
         switch endpoint.tie {
         case .static: request.tie = .none
         case .sandbox(let name): request.tie = .sandbox(name)

@@ -26,6 +26,7 @@ struct MetricsText {
         text.writeSandboxes(Reports.tallies(state))
         text.writeDurations()
         text.writeWork()
+        text.writeChecks(state.upkeep.checks.ids.compactMap { state.registry.endpoints[$0] })
         if let gossip {
             text.write(gossip)
             text.writeTables(
@@ -64,6 +65,22 @@ struct MetricsText {
 
     private mutating func counter(_ name: String, _ help: String, _ counter: Counter) {
         writer.family(name, .counter, help, [Sample([], sum(counter))])
+    }
+
+    private mutating func writeChecks(_ endpoints: [Endpoint]) {
+        let samples = endpoints.compactMap { endpoint in
+            let labels = [
+                ("network", "\(endpoint.network)"), ("name", "\(endpoint.name)"),
+                ("id", endpoint.id),
+            ]
+            return endpoint.health.map { Sample(labels, $0.isFailing ? 1 : 0) }
+        }
+        writer.family(
+            "waggle_endpoint_failing",
+            .gauge,
+            "Whether an endpoint of this node fails its check.",
+            samples
+        )
     }
 
     // MARK: Questions and replies

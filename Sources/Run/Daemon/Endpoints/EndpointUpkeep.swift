@@ -1,0 +1,8 @@
+import Base
+import Names
+
+/// What the control thread keeps watching for endpoints and sandboxes that were added by hand.
+struct EndpointUpkeep {
+    var awaited = AwaitedAddresses<EndpointRequest>()
+    var checks = CheckSchedule()
+}
