@@ -39,6 +39,25 @@ struct TaskConnections: TaskHost {
             containers.filter { known[$0["Id"]?.stringValue ?? ""] == nil },
             engine
         )
+        // Events can be lost, and there are none while the daemon is stopped.
+        for container in containers {
+            guard let record = known[container["Id"]?.stringValue ?? ""] else { continue }
+            let isMarked = (try? await networks.isUnhealthy(record.id)) ?? false
+            if isMarked || container["Status"]?.stringValue?.hasSuffix("(unhealthy)") == true {
+                await followHealth(of: record.container, engine)
+            }
+        }
+    }
+
+    func followHealth(of container: String, _ engine: EngineClient) async {
+        // After a failure the mark stays as it is, until the next review.
+        guard let record = own.standalone.byContainer[container],
+            let inspected = try? await engine.get("/containers/\(container)/json")
+        else { return }
+        try? await networks.mark(
+            record.id,
+            isUnhealthy: inspected["State"]?["Health"]?["Status"] == "unhealthy"
+        )
     }
 
     func settled(_ id: TaskID, _ report: StandaloneReport) { own.standalone.note(report, of: id) }

@@ -40,6 +40,12 @@ package protocol TaskNetworks: Sendable {
         _ pid: Int32,
         files: NameFiles.Paths?
     ) async throws
+    /// Takes a standalone container out of the names that it shares, or puts it back.
+    func mark(_ task: TaskID, isUnhealthy: Bool) async throws
+
+    /// Whether it has that mark.
+    func isUnhealthy(_ task: TaskID) async throws -> Bool
+
     /// Takes it out of answers.
     func drain(_ task: TaskID) async throws
     /// Removes its resolver, names and interfaces.

@@ -127,7 +127,8 @@ package final class Agent: Sendable {
         let describing = Task { await describe(by: engine) }
         defer { describing.cancel() }
         while let event = try await events.next() {
-            let input = try await input(event, engine)
+            if case .health(let id) = event { await host.followHealth(of: id, engine) }
+            guard let input = try await input(event, engine) else { continue }
             if case .seen(let container, nil) = input {
                 steps.forget(container.id)
                 starts.forget(container.id)
@@ -151,9 +152,10 @@ package final class Agent: Sendable {
     private func input(
         _ event: EngineEvents.Event,
         _ engine: EngineClient
-    ) async throws(EngineFault) -> Work.Input {
+    ) async throws(EngineFault) -> Work.Input? {
         switch event {
         case .other(let id): .touched(container: id)
+        case .health: nil
         case .task(let container, .appeared): .appeared(container)
         case .task(let container, .exited(let code, let cause)):
             .seen(container, .exited(code: code, cause: cause))

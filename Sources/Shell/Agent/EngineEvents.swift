@@ -37,6 +37,8 @@ struct EngineEvents {
         case task(Work.ListedContainer, Change)
         /// Another container has started, has ended or was removed.
         case other(String)
+        /// The health of another container has changed.
+        case health(String)
     }
 
     /// Nil once the engine ends its events.
@@ -49,6 +51,7 @@ struct EngineEvents {
                 let container = EngineClient.listed(id, attributes)
             else {
                 if ["start", "die", "destroy", "remove"].contains(action) { return .other(id) }
+                if action.hasPrefix("health_status") { return .health(id) }
                 continue
             }
             switch action {

@@ -17,6 +17,9 @@ package protocol TaskHost: Sendable {
     func connected(_ engine: EngineClient) async throws
     /// Gets the engine's list of the containers that are not this node's tasks, with each survey.
     func review(_ containers: [JSONValue], _ engine: EngineClient) async
+    /// The health of a container that is not a task may have changed.
+    func followHealth(of container: String, _ engine: EngineClient) async
+
     /// Passes on what has become of a standalone container.
     func settled(_ id: TaskID, _ report: StandaloneReport)
     /// Tells the operator of something that does not make a task fail.

@@ -89,6 +89,7 @@ package final class FakeManagers: Sendable {
             managers.note(task.id, pid > 0 ? "serve" : "serve nothing")
         }
         func announce(_ task: SwarmTask) { managers.note(task.id, "announce") }
+        func followHealth(of container: String, _ engine: EngineClient) {}
         func drain(_ task: TaskID) { managers.note(task, "drain") }
         func unwire(_ task: TaskID) { managers.note(task, "unwire") }
         func clear(_ task: TaskID) { managers.note(task, "clear") }

@@ -69,6 +69,12 @@ final class TaskInterfaces: TaskNetworks {
 
     func drain(_ task: TaskID) async throws { try await names.drain(task) }
 
+    func mark(_ task: TaskID, isUnhealthy: Bool) async throws {
+        try await names.mark(task, isUnhealthy: isUnhealthy)
+    }
+
+    func isUnhealthy(_ task: TaskID) async throws -> Bool { try await names.isUnhealthy(task) }
+
     func ports(of task: TaskID) -> [NodePort: UInt16] { container(task)?.hostPorts ?? [:] }
 
     private func container(_ task: TaskID) -> AttachedContainer? {

@@ -93,7 +93,10 @@ final class TaskNames: Sendable {
                     at: Clock.now()
                 )
             }
-            for place in new.indices { new[place].isStarting = isStarting }
+            for place in new.indices {
+                new[place].isStarting = isStarting
+                new[place].health = known.first?.health
+            }
             // After a restart of the daemon, a running task announces what it has already.
             if known.count == new.count, new.allSatisfy(known.contains) { return }
             if old.isEmpty {
@@ -111,6 +114,25 @@ final class TaskNames: Sendable {
             for endpoint in state.registry.endpoints(ofSandbox: sandbox) where !endpoint.drained {
                 try state.commit(.drainEndpoint(endpoint.id), .eventual)
             }
+        }
+    }
+
+    /// Gives the endpoints of an unhealthy container the mark of a failing check.
+    func mark(_ task: TaskID, isUnhealthy: Bool) async throws {
+        try await change(task) { state, sandbox throws(ControlState.Failure) in
+            let isFailing = isUnhealthy && state.registry.policy.profile != .docker
+            let health = isFailing ? CheckResult(isFailing: true, output: "unhealthy") : nil
+            let outdated = state.registry.endpoints(ofSandbox: sandbox ?? "").filter {
+                $0.health != health
+            }
+            if !outdated.isEmpty { try state.save(outdated.map { .setHealth($0.id, health) }) }
+        }
+    }
+
+    func isUnhealthy(_ task: TaskID) async throws -> Bool {
+        try await loop.perform { [self] state in
+            state.registry.endpoints(ofSandbox: sandbox(of: task, in: state.registry) ?? "")
+                .contains { $0.health != nil }
         }
     }
 
