@@ -149,7 +149,13 @@ extension NetworkDB {
     /// time.
     private func isEarlier(_ event: TableEvent, than known: TableEntry, _ owner: TableNode) -> Bool
     {
-        let isEarlier = known.time >= event.time
+        var isEarlier = known.time >= event.time
+        // Two nodes can write one key at the same time, and all nodes have to choose the same entry.
+        if known.time == event.time, known.isVisible, event.kind != .delete, owner.isCapable,
+            rules.extensions.contains(.authority)
+        {
+            isEarlier = known.owner >= event.owner
+        }
         guard known.owner != event.owner, known.owner != own,
             rules.extensions.contains(.previousRun),
             let run = owner.identity, let before = nodes[known.owner]?.identity,
