@@ -31,6 +31,8 @@ package struct Effect: Sendable {
     package internal(set) var removedEndpoints: [String] = []
     /// Own endpoints that were added, changed or removed; an endpoint may appear twice.
     package internal(set) var ownEndpoints: [OwnEndpoint] = []
+    /// Own endpoints whose entries another node has replaced by equal ones.
+    var copiedEndpoints: [OwnEndpoint] = []
     /// Networks that this node left, even if only for a moment; their remote entries are gone.
     package internal(set) var detachedNetworks: Set<DomainName> = []
     /// Processes that now have an endpoint tied to them.
@@ -65,6 +67,7 @@ package struct Effect: Sendable {
         closedSandboxes += other.closedSandboxes
         removedEndpoints += other.removedEndpoints
         ownEndpoints += other.ownEndpoints
+        copiedEndpoints += other.copiedEndpoints
         detachedNetworks.formUnion(other.detachedNetworks)
         watchedProcesses += other.watchedProcesses
         releasedProcesses += other.releasedProcesses

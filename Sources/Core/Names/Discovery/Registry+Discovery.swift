@@ -59,9 +59,13 @@ extension Registry {
             if let place { removeRemote(at: place, now, &effect) }
             return
         }
-        endpoint.gossip?.isShadowed = isOwn(id, in: network)
+        let isCopy = isCopy(endpoint)
+        if isCopy { effect.copiedEndpoints.append(OwnEndpoint(network: network, id: id)) }
+        endpoint.gossip?.isShadowed = isOwn(id, in: network) && !isCopy
         if let place {
-            if isSame(endpoint, as: endpoints[place]) {
+            if isSame(endpoint, as: endpoints[place]),
+                endpoint.gossip?.isShadowed == endpoints[place].gossip?.isShadowed
+            {
                 replaceRemote(at: place, by: endpoint, &effect)
                 return
             }
@@ -71,6 +75,13 @@ extension Registry {
             return
         }
         insertRemote(endpoint, &effect)
+    }
+
+    /// Whether a remote endpoint was also added on this node, with the same id and values.
+    private func isCopy(_ remote: Endpoint) -> Bool {
+        guard let own = endpoints[remote.id] else { return false }
+        if case .sandbox = own.tie { return false }
+        return own.hasSameRecords(as: remote)
     }
 
     private func isOwn(_ id: String, in network: DomainName) -> Bool {

@@ -109,7 +109,11 @@ package struct TableAudit: Sendable {
             corrections.append(change)
         }
         for entry in table.entries where entry.owner == own && !known.contains(entry.entry.key) {
-            let id = String(decoding: entry.entry.key, as: UTF8.self)
+            // The key of an endpoint that two nodes have is its id, `@` and the node.
+            let id = String(
+                decoding: entry.entry.key.prefix { $0 != UInt8(ascii: "@") },
+                as: UTF8.self
+            )
             if touched.contains(OwnEndpoint(network: table.network, id: id)) { continue }
             corrections.append(NetworkDB.OwnChange(table.id, entry.entry, nil))
         }

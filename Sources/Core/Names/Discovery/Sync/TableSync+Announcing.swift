@@ -112,6 +112,19 @@ extension TableSync {
         announce(own, registry)
     }
 
+    /// Announces endpoints under another key once another node has taken theirs for the same endpoint.
+    ///
+    /// An entry has one owner, and the endpoint has to outlast either node.
+    mutating func announceCopies(_ registry: borrowing Registry) {
+        for own in turn.effect.copiedEndpoints {
+            guard let id = swarm.id(of: own.network),
+                tables[id]?.copies.insert(own.id).inserted == true
+            else { continue }
+            faults.contested.remove(own)
+            announce([own], registry)
+        }
+    }
+
     private mutating func announce(_ endpoints: [OwnEndpoint], _ registry: borrowing Registry) {
         var changes: [NetworkDB.OwnChange] = []
         var seen: Set<OwnEndpoint> = []
@@ -121,6 +134,9 @@ extension TableSync {
             if let change = change(endpoint, isHere ? known : nil) { changes.append(change) }
             audit?.comparison.touch(endpoint)
             if known == nil { faults.contested.remove(endpoint) }
+            if !isHere, let id = swarm.id(of: endpoint.network) {
+                tables[id]?.copies.remove(endpoint.id)
+            }
             if isHere, case (let key, isID: false) = Endpoint.entryKey(endpoint.id) {
                 let text = "an endpoint's id cannot be a key; others know it by another one"
                 let key = String(decoding: key, as: UTF8.self)
@@ -135,7 +151,9 @@ extension TableSync {
         guard let id = swarm.id(of: subject.network), tables[id] != nil else { return nil }
         var record = endpoint.map { EndpointRecord($0) }
         if swarm.isIsolated, swarm.names[subject.network] != nil { record?.isDisabled = true }
-        let key = EntryKey(.endpoints, Endpoint.entryKey(subject.id).key)
+        var name = subject.id
+        if tables[id]?.copies.contains(name) == true, let run { name += "@\(run.own)" }
+        let key = EntryKey(.endpoints, Endpoint.entryKey(name).key)
         return NetworkDB.OwnChange(id, key, record.map(codec.endpoint))
     }
 

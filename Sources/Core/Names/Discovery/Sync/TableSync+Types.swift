@@ -78,6 +78,8 @@ extension TableSync {
         /// It never falls.
         var progress = TableProgress.waiting
         var peers = PeerTable()
+        /// The ids of own endpoints that another node has too, and that have keys of their own.
+        var copies: Set<String> = []
 
         /// Whether the registry has what the present members know, also if there are none.
         var hasNames: Bool { awaited == nil && progress != .waiting }

@@ -124,6 +124,7 @@ package struct TableSync: ~Copyable {
     mutating func put(_ output: Output) { outputs.append(output) }
 
     private mutating func endTurn(_ registry: borrowing Registry) {
+        announceCopies(registry)
         if !turn.inputs.isEmpty { put(.tables(turn.inputs)) }
         // A container that learns a name can use the address at once.
         showPeers()
