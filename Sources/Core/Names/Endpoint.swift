@@ -17,6 +17,8 @@ package struct Endpoint: Sendable {
     package var isStarting = false
     /// Whether its node does not answer.
     package internal(set) var isSuspected = false
+    /// Whether it was added with an address that an interface of its sandbox or process had.
+    package var isContainer = false
     private var more: More?
 
     private struct Details: Hashable, Sendable {
@@ -154,6 +156,7 @@ extension Endpoint: Hashable {
             && left.addedAt == right.addedAt && left.ipv4 == right.ipv4
             && left.origin == right.origin && left.drained == right.drained
             && left.isSuspected == right.isSuspected && left.isStarting == right.isStarting
+            && left.isContainer == right.isContainer
             && left.more?.details == right.more?.details
     }
 

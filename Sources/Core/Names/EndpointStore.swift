@@ -9,6 +9,9 @@ package struct EndpointStore: Sendable {
     /// Own endpoints only: ids of remote endpoints are not unique here.
     private var placesByID: [String: UInt32] = [:]
 
+    /// The ids of the own endpoints that have `isContainer`.
+    package private(set) var containerIDs: Set<String> = []
+
     /// Number of own endpoints.
     package var count: Int { placesByID.count }
     /// Number of remote endpoints.
@@ -42,6 +45,7 @@ package struct EndpointStore: Sendable {
             slots.append(endpoint)
         }
         if endpoint.gossip == nil { placesByID[endpoint.id] = place }
+        if endpoint.gossip == nil, endpoint.isContainer { containerIDs.insert(endpoint.id) }
         return place
     }
 
@@ -52,6 +56,7 @@ package struct EndpointStore: Sendable {
         }
         slots[Int(place)] = nil
         freePlaces.append(place)
+        containerIDs.remove(id)
         return (place, endpoint)
     }
 

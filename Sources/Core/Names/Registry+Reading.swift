@@ -62,4 +62,21 @@ extension Registry {
         let lists = names.map { table(of: endpoint.network)?.content(of: $0)?.sources ?? [] }
         return lists.min { $0.count < $1.count }?.map { endpoints[$0] }.first(where: isSame)
     }
+
+    /// The containers of this node whose address a container of another node has too.
+    package var addressClashes: [(own: Endpoint, other: Endpoint, address: IPAddress)] {
+        var clashes: [(own: Endpoint, other: Endpoint, address: IPAddress)] = []
+        for own in endpoints.containerIDs.sorted().compactMap({ endpoints[$0] }) {
+            for address in own.addresses {
+                let other = sources(of: ReverseName.name(of: address), in: own.network).first {
+                    // An older node marks no containers, but names their ids.
+                    $0.gossip != nil && !$0.isSuspected
+                        && ($0.isContainer
+                            || $0.containerID != nil && $0.containerID != own.containerID)
+                }
+                if let other { clashes.append((own, other, address)) }
+            }
+        }
+        return clashes
+    }
 }

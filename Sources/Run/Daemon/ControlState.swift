@@ -233,6 +233,7 @@ struct ControlState: ~Copyable {
                 renewals.append(.renewEndpoint(known.id, until: until))
             }
         }
+        markContainers(among: &new)
         try check(.addEndpoints(new))
         try save([.addEndpoints(new)] + renewals)
         return ids

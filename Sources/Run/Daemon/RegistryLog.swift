@@ -271,6 +271,7 @@ struct RegistryLog: ~Copyable {
             item[key] = .strings(names.map { "\($0)" })
         }
         if endpoint.drained { item["drained"] = true }
+        if endpoint.isContainer { item["container"] = true }
         if endpoint.isStarting { item["starting"] = true }
         if case .process(_, let startTime) = endpoint.tie {
             item["startTime"] = .integer(startTime)
@@ -359,6 +360,7 @@ struct RegistryLog: ~Copyable {
         if let all = try names("aliases") { endpoint.aliases = all }
         if let all = try names("taskAliases") { endpoint.taskAliases = all }
         endpoint.drained = item["drained"] == .bool(true)
+        endpoint.isContainer = item["container"] == .bool(true)
         if let text = item["check"]?.stringValue, let seconds = item["checkInterval"]?.intValue {
             guard EndpointCheck.intervals.contains(seconds) else { throw ReplayError.shape }
             endpoint.check = EndpointCheck(text)

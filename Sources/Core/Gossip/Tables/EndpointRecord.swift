@@ -37,6 +37,7 @@ package struct EndpointRecord: Hashable, Sendable {
         var isDisabled = false
         var isStarting = false
         var isFailing = false
+        var isContainer = false
         var checkOutput: [UInt8] = []
     }
 
@@ -93,6 +94,12 @@ package struct EndpointRecord: Hashable, Sendable {
     package var isFailing: Bool {
         get { marks.isFailing }
         set { marks.isFailing = newValue }
+    }
+
+    /// Field 112: the address is that of a container on the owner's machine, outside of a swarm.
+    package var isContainer: Bool {
+        get { marks.isContainer }
+        set { marks.isContainer = newValue }
     }
 
     /// Field 111: the last result of its check; empty without one.

@@ -36,6 +36,7 @@ extension Endpoint {
         ports = record.ports.compactMap { Self.port($0) }
         drained = record.isDisabled
         isStarting = record.isStarting
+        isContainer = record.isContainer
         if record.isFailing || !record.checkOutput.isEmpty {
             health = CheckResult(
                 isFailing: record.isFailing,
@@ -114,6 +115,7 @@ extension EndpointRecord {
         }
         isDisabled = endpoint.drained
         isStarting = endpoint.isStarting
+        isContainer = endpoint.isContainer
         isFailing = endpoint.health?.isFailing ?? false
         checkOutput = Array((endpoint.health?.output ?? "").utf8)
     }

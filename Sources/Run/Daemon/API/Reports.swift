@@ -58,6 +58,14 @@ enum Reports {
         if let error = state.saved.problem {
             add(.disk, "state directory: \(error)", fix: "free space there, or check its disk")
         }
+        for (own, other, address) in state.registry.addressClashes.prefix(20) {
+            add(
+                .sandbox,
+                "the containers \(own.name) and \(other.name) of \(owner(of: other, state)) both have the address \(address)",
+                fix:
+                    "give the containers of each node their own subnet, and add routes between the nodes"
+            )
+        }
         list += state.gossip.problems
         for cause in state.gossip.tables.problems { add(.gossip, cause) }
         for cause in state.configuration.notYetBuilt { add(.configuration, "\(cause)") }

@@ -32,6 +32,7 @@ extension EndpointRecord {
             case 9: isDisabled = try field.flag()
             case 109: isStarting = try field.flag()
             case 110: isFailing = try field.flag()
+            case 112: isContainer = try field.flag()
             case 101: weight = UInt32(clamping: try field.integer())
             default: continue
             }
@@ -136,6 +137,7 @@ extension EndpointRecord {
         out.append(field: 109, flag: isStarting)
         out.append(field: 110, flag: isFailing)
         out.append(field: 111, bytes: checkOutput)
+        out.append(field: 112, flag: isContainer)
         return out
     }
 }

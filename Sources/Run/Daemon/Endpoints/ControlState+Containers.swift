@@ -1,0 +1,36 @@
+import Base
+import Containers
+import LinuxSystem
+import Logging
+import Names
+
+/// Compares endpoints and sandboxes with the containers that they were added for.
+extension ControlState {
+    /// Marks the new endpoints that have an address of the container that they are tied to.
+    func markContainers(among endpoints: inout [Endpoint]) {
+        var known: [Tie: [IPAddress]] = [:]
+        for index in endpoints.indices {
+            let tie = endpoints[index].tie
+            let own = known[tie] ?? containerAddresses(of: tie) ?? []
+            known[tie] = own
+            endpoints[index].isContainer =
+                !own.isEmpty && endpoints[index].addresses.allSatisfy(own.contains)
+        }
+    }
+
+    /// Nil if the tie is to no container, or if its addresses cannot be read.
+    private func containerAddresses(of tie: Tie) -> [IPAddress]? {
+        let path: String
+        switch tie {
+        case .sandbox(let name): path = registry.sandboxes[name]?.place.namespacePath ?? ""
+        case .process(let pid, _): path = "/proc/\(pid)/ns/net"
+        case .static, .timeToLive: return nil
+        }
+        guard let identity = try? FileIdentity(path: path),
+            identity != (try? FileIdentity(path: "/proc/self/ns/net"))
+        else { return nil }
+        return try? NetworkNamespace.inside(path: path) { () throws(SystemError) in
+            try NetworkInterfaces.addresses().map(\.address)
+        }
+    }
+}
