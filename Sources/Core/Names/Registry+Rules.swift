@@ -36,7 +36,7 @@ extension Registry {
             if endpoints[endpoint.id] != nil || !fresh.insert(endpoint.id).inserted {
                 throw .endpointExists(endpoint.id)
             }
-            if endpoint.addresses.isEmpty { throw .noAddress(endpoint.id) }
+            if endpoint.addresses.isEmpty, !endpoint.isContainer { throw .noAddress(endpoint.id) }
             // The swarm's managers decide between tasks that disagree.
             if case .sandbox(let name) = endpoint.tie, try sandbox(name).owner != nil { continue }
             guard let service = endpoint.service else { continue }

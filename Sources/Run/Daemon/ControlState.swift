@@ -128,6 +128,7 @@ struct ControlState: ~Copyable {
         publish(effect)
         tell(.applied(effect))
         let now = Clock.now()
+        upkeep.reviews.noteChange(at: now)
         for own in effect.ownEndpoints {
             upkeep.checks.follow(own.id, registry.endpoints[own.id], at: now)
         }
@@ -269,7 +270,7 @@ struct ControlState: ~Copyable {
         let moments = [
             hasWork ? now : nil, registry.nextWake(), keeper.nextWake?.moment, waiters.nextWake,
             host.upstreams.due, upkeep.awaited.nextWake, gossip.tables.nextWake, saved.nextCatchUp,
-            saved.nextFlush, upkeep.checks.nextWake(),
+            saved.nextFlush, upkeep.checks.nextWake(), upkeep.reviews.nextWake,
         ]
         return moments.compactMap { $0 }.min()
     }
@@ -287,6 +288,7 @@ struct ControlState: ~Copyable {
         runKeeper()
         if let due = host.upstreams.due, due <= now { rereadHostUpstreams() }
         if let due = upkeep.awaited.nextWake, due <= now { lookForAddresses(at: now) }
+        for subject in upkeep.reviews.takeDue(of: registry, at: now) { review(subject) }
         upkeep.checks.wake(at: now)
         runChecks()
         wakeGossip(at: now)

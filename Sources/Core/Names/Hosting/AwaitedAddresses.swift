@@ -98,3 +98,21 @@ package enum ContainerAddress {
         throw Ambiguous(candidates: candidates)
     }
 }
+
+extension Endpoint {
+    /// The endpoint of a container that has these addresses now; nil if it stays as it is.
+    ///
+    /// A lost address is replaced if the choice is clear. Without any address the endpoint is not answered.
+    package func following(_ current: [IPAddress], blocks: [CIDR]) -> Endpoint? {
+        if !addresses.isEmpty, addresses.allSatisfy(current.contains) { return nil }
+        func choice(isV6: Bool) -> IPAddress? {
+            let family = current.filter { $0.isV6 == isV6 }
+            return family.first(where: addresses.contains)
+                ?? (try? ContainerAddress.pick(family, blocks: blocks))
+        }
+        var moved = self
+        moved.ipv4 = if case .v4(let address)? = choice(isV6: false) { address } else { nil }
+        moved.ipv6 = if case .v6(let address)? = choice(isV6: true) { address } else { nil }
+        return moved == self ? nil : moved
+    }
+}

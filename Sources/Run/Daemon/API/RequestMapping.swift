@@ -151,6 +151,7 @@ enum RequestMapping {
         request.id = endpoint.id
         request.ip = endpoint.ipv4
         request.ip6 = endpoint.ipv6
+        request.findsAddress = endpoint.addresses.isEmpty
         request.service = endpoint.service.map { "\($0.name)" }
         request.serviceID = endpoint.service?.id
         request.vip = endpoint.service?.vip4

@@ -18,6 +18,29 @@ extension ControlState {
         }
     }
 
+    /// Reads a subject again, and follows what has changed.
+    mutating func review(_ subject: ReviewSchedule.Subject) {
+        switch subject {
+        case .endpoint(let id): followAddresses(of: id)
+        }
+    }
+
+    private mutating func followAddresses(of id: String) {
+        guard let endpoint = registry.endpoints[id], endpoint.isContainer,
+            let current = containerAddresses(of: endpoint.tie),
+            let moved = endpoint.following(
+                current,
+                blocks: registry.networks[endpoint.network]?.subnets ?? []
+            )
+        else { return }
+        logger.info(
+            "a container's addresses have changed",
+            metadata: ["name": "\(moved.name)", "addresses": "\(moved.addresses)"]
+        )
+        // A change that is stored later cannot fail.
+        try? save([.removeEndpoint(id), .addEndpoints([moved])], .eventual)
+    }
+
     /// Nil if the tie is to no container, or if its addresses cannot be read.
     private func containerAddresses(of tie: Tie) -> [IPAddress]? {
         let path: String

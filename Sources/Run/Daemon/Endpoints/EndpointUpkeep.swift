@@ -5,4 +5,5 @@ import Names
 struct EndpointUpkeep {
     var awaited = AwaitedAddresses<EndpointRequest>()
     var checks = CheckSchedule()
+    var reviews = ReviewSchedule()
 }

@@ -96,7 +96,7 @@ package struct TableAudit: Sendable {
         var corrections: [NetworkDB.OwnChange] = []
         var known: Set<[UInt8]> = []
         for endpoint in endpoints {
-            guard let change = ownEntry(endpoint) else { continue }
+            guard let change = ownEntry(endpoint), change.value != nil else { continue }
             let subject = OwnEndpoint(network: table.network, id: endpoint.id)
             known.insert(change.entry.key)
             let entry = reported[change.entry.key]

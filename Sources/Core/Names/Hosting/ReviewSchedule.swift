@@ -1,0 +1,43 @@
+package import Base
+
+/// Decides when the daemon reads again what can change without an event, such as a container's addresses.
+///
+/// Each step reads only a few subjects, so that commands do not wait. Without subjects it never wakes.
+package struct ReviewSchedule: Sendable {
+    private static let stepMilliseconds: UInt64 = 1_000
+    private static let subjectsPerStep = 64
+
+    /// Something to compare with the machine.
+    package enum Subject: Hashable, Sendable {
+        /// The addresses of a container's endpoint, by its id.
+        case endpoint(String)
+    }
+
+    /// The rest of this round.
+    private var remaining: [Subject] = []
+    /// When to call `takeDue`.
+    package private(set) var nextWake: Moment?
+
+    /// Begins without subjects.
+    package init() {}
+
+    /// Notes that the registry may have got a subject.
+    package mutating func noteChange(at now: Moment) {
+        nextWake = nextWake ?? now.advanced(milliseconds: Self.stepMilliseconds)
+    }
+
+    /// Returns what to read now.
+    package mutating func takeDue(of registry: borrowing Registry, at now: Moment) -> [Subject] {
+        guard let due = nextWake, due <= now else { return [] }
+        if remaining.isEmpty { remaining = Self.subjects(of: registry) }
+        let step = Array(remaining.suffix(Self.subjectsPerStep))
+        remaining.removeLast(step.count)
+        nextWake = step.isEmpty ? nil : now.advanced(milliseconds: Self.stepMilliseconds)
+        return step
+    }
+
+    private static func subjects(of registry: borrowing Registry) -> [Subject] {
+        let all = registry.endpoints.containerIDs.sorted().map(Subject.endpoint)
+        return all
+    }
+}
