@@ -56,6 +56,7 @@ extension ControlState {
                 sandbox,
                 defaults: publication.routes.defaults
             )
+            upkeep.digests[sandbox.name] = SandboxFiles.digest(of: sandbox)
             return .fitted(sandbox.name, found, problem)
         case .restoreFile(let path):
             return .restored(path, error: host.files.restore(path).map { "\($0)" })
@@ -110,6 +111,7 @@ extension ControlState {
             return (try? ContainerWatch.namespace(at: hosted.sandbox.place)) == sockets.namespace
         }
         server.close(slots: Set(closed.map { $0.slot }))
+        for hosted in closed { upkeep.digests[hosted.sandbox.name] = nil }
         var isBehind = false
         for hosted in closed where host.store.release(slot: hosted.slot) { isBehind = true }
         for hosted in redirected { server.removeRedirect(at: hosted.sandbox.place) }

@@ -75,13 +75,32 @@ package struct SandboxFiles: ~Copyable {
         of sandbox: Sandbox,
         _ defaults: [UpstreamChoice]
     ) throws(FileProblem) -> FoundSettings {
-        let circumstances = ResolvConfRewrite.Circumstances(
+        let host = Self.hostServers()
+        var circumstances = ResolvConfRewrite.Circumstances(
             path: path,
             resolver: resolverAddress(of: sandbox),
             named: sandbox.upstreams,
             defaults: defaults,
-            hostServers: Self.hostServers()
+            hostServers: Set(host)
         )
+        let current = Self.text(path, of: sandbox) ?? ""
+        let first = files.has(path) ? files.original(of: path).map { SavedText.text($0) } : current
+        circumstances.history = ServerHistory(
+            original: first ?? "",
+            written: files.written(to: path).map { SavedText.text($0) },
+            current: current,
+            host: host
+        )
+        if !ServerHistory.serversBeforeOwn(in: current).isEmpty {
+            do throws(SystemError) {
+                try files.replaceEdit(
+                    .init(path: path, root: sandbox.files.root),
+                    by: Array(ResolvConfRewrite(first, circumstances).text.utf8)
+                )
+            } catch {
+                throw FileProblem("resolv.conf \(path)", "\(error)", Self.advice(error))
+            }
+        }
         try fit(path, as: "resolv.conf", usual: "/etc/resolv.conf", of: sandbox) { original in
             ResolvConfRewrite(original, circumstances).text
         }
@@ -93,7 +112,26 @@ package struct SandboxFiles: ~Copyable {
                 metadata: ["sandbox": "\(sandbox.name)", "what": "\(warning)"]
             )
         }
-        return rewrite.found
+        var found = rewrite.found
+        found.upstreams = circumstances.history.upstreams(of: found.upstreams, host: host)
+        return found
+    }
+
+    private static func text(_ path: String, of sandbox: Sandbox) -> String? {
+        (try? ForeignFile.read(.init(path: path, root: sandbox.files.root))).map {
+            SavedText.text($0)
+        }
+    }
+
+    /// A number that changes with the files that `fit` reads; nil if one cannot be read now.
+    package static func digest(of sandbox: Sandbox) -> Int? {
+        var hasher = Hasher()
+        hasher.combine(hostServers())
+        for path in sandbox.files.paths {
+            guard let text = text(path, of: sandbox) else { return nil }
+            hasher.combine(text)
+        }
+        return hasher.finalize()
     }
 
     /// `usual` is the host's own file of this kind, which a container may have mounted.
@@ -152,14 +190,15 @@ package struct SandboxFiles: ~Copyable {
 
     /// The host's servers, including those behind the stub of systemd-resolved, which engines
     /// copy.
-    package static func hostServers() -> Set<IPAddress> {
-        var servers: Set<IPAddress> = []
+    package static func hostServers() -> [IPAddress] {
+        var servers: [IPAddress] = []
         for path in ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"] {
             guard let bytes = try? TextFile.bytes(path: path, bytesMax: 1 << 20) else {
                 continue
             }
-            servers.formUnion(
-                ResolvConf(SavedText.text(bytes)).nameServers.map { $0.endpoint.address }
+            servers.append(
+                contentsOf:
+                    ResolvConf(SavedText.text(bytes)).nameServers.map { $0.endpoint.address }
             )
         }
         return servers

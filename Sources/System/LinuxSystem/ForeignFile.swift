@@ -154,6 +154,11 @@ package struct ForeignFile: ~Copyable {
         if ftruncate(file.raw, fresh.count) != 0 { throw .last("ftruncate \(place.path)") }
     }
 
+    /// Reads a file, also one that is mounted read-only.
+    package static func read(_ place: Place) throws(SystemError) -> [UInt8] {
+        try ForeignFile(place, flags: O_RDONLY | O_NONBLOCK | O_NOCTTY, before: { _ in }).bytes()
+    }
+
     /// Changes the text of a file that its owner writes anew after a crash; a missing one stays so.
     package static func edit(_ place: Place, _ change: (String) -> String) throws(SystemError) {
         guard let file = try open(place, before: { _ in }) else { return }

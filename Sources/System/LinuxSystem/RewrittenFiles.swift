@@ -65,6 +65,18 @@ package struct RewrittenFiles: ~Copyable {
     /// The content of a file before it was rewritten; nil when it did not exist or has no record.
     package func original(of path: String) -> [UInt8]? { records[path]?.original }
 
+    /// The content that was last written to a file; nil without a record.
+    package func written(to path: String) -> [UInt8]? { records[path]?.written }
+
+    /// Replaces what another program has made of a rewritten file; its original stays the same.
+    package mutating func replaceEdit(_ place: Place, by written: [UInt8]) throws(SystemError) {
+        guard let known = records[place.path],
+            let file = try ForeignFile.open(place, before: before)
+        else { return }
+        try keep(place, original: known.original, written: written)
+        try file.overwrite(try file.bytes(), with: written)
+    }
+
     /// Whether a file has a record.
     package func has(_ path: String) -> Bool { records[path] != nil }
 

@@ -19,6 +19,7 @@ package struct ResolvConfRewrite: Hashable, Sendable {
         /// The servers in the host's own files; if a container's file contains them, they are
         /// asked from the host.
         package var hostServers: Set<IPAddress>
+        package var history = ServerHistory()
 
         package init(
             path: String,
@@ -115,6 +116,7 @@ package struct ResolvConfRewrite: Hashable, Sendable {
         }
         lines.append("# Overrides: [\(circumstances.named.isEmpty ? "" : "nameservers")]")
         lines.append("# Option ndots from: \(old.ndots == nil ? "internal" : "host")")
+        lines += circumstances.history.comments
         lines.append("# Written by Waggle; what stood here comes back when the container goes.")
         return lines.joined(separator: "\n") + "\n"
     }

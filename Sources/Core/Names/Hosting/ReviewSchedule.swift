@@ -11,6 +11,8 @@ package struct ReviewSchedule: Sendable {
     package enum Subject: Hashable, Sendable {
         /// The addresses of a container's endpoint, by its id.
         case endpoint(String)
+        /// The rewritten files of a sandbox, by its name.
+        case files(String)
     }
 
     /// The rest of this round.
@@ -37,7 +39,11 @@ package struct ReviewSchedule: Sendable {
     }
 
     private static func subjects(of registry: borrowing Registry) -> [Subject] {
-        let all = registry.endpoints.containerIDs.sorted().map(Subject.endpoint)
+        var all = registry.endpoints.containerIDs.sorted().map(Subject.endpoint)
+        let handmade = registry.sandboxes.values.filter { $0.owner == nil }.sorted {
+            $0.name < $1.name
+        }
+        all += handmade.filter { !$0.files.paths.isEmpty }.map { .files($0.name) }
         return all
     }
 }

@@ -121,6 +121,8 @@ extension SandboxKeeper {
         case failed(String, Problem)
         /// `fitFiles` is done or has failed; with the settings of the resolv.conf, if that was read.
         case fitted(String, FoundSettings?, Problem?)
+        /// A sandbox's files, or the host's name servers, have changed since `fitted`.
+        case filesChanged(String)
         /// `restoreFile` is done or has failed.
         case restored(String, error: String?)
         /// `watch` has failed.

@@ -85,6 +85,9 @@ package struct SandboxKeeper: ~Copyable, Engine {
         case .opened(let name, let sockets): opened(name, sockets, at: now)
         case .failed(let name, let problem): failed(name, problem, at: now)
         case .fitted(let name, let found, let problem): fitted(name, found, problem, at: now)
+        case .filesChanged(let name):
+            if sandboxes[name]?.files == .fitted { sandboxes[name]?.files = .awaited }
+            steps.append(.fit(name))
         case .restored(let path, let error): restored(path, error, at: now)
         case .unwatched(let pid, let problem): unwatched(pid, problem, at: now)
         case .ended(let pids): ended(pids, at: now)

@@ -22,6 +22,12 @@ extension ControlState {
     mutating func review(_ subject: ReviewSchedule.Subject) {
         switch subject {
         case .endpoint(let id): followAddresses(of: id)
+        case .files(let name):
+            guard let digest = registry.sandboxes[name].flatMap(SandboxFiles.digest),
+                digest != upkeep.digests[name]
+            else { return }
+            keeper.handle(.filesChanged(name), at: Clock.now())
+            runKeeper()
         }
     }
 

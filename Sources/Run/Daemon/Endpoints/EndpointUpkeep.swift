@@ -6,4 +6,6 @@ struct EndpointUpkeep {
     var awaited = AwaitedAddresses<EndpointRequest>()
     var checks = CheckSchedule()
     var reviews = ReviewSchedule()
+    /// The digest of each sandbox's files when they were last rewritten.
+    var digests: [String: Int] = [:]
 }
