@@ -162,11 +162,12 @@ extension Registry {
     /// Creates the view of a sandbox for the name server.
     ///
     /// `found`: the settings in the container's own resolv.conf. `directory`: assigns one group to
-    /// equal lists of upstreams.
+    /// equal lists of upstreams. `machine`: this machine's addresses, which every listener answers.
     package func view(
         of sandbox: Sandbox,
         routes: UpstreamRoutes,
         found: FoundSettings = FoundSettings(),
+        machine: [IPAddress] = [],
         directory: inout UpstreamDirectory
     ) -> View {
         var clients: [CIDR]?
@@ -174,7 +175,10 @@ extension Registry {
         var hasNamespace = true
         if case .address(let endpoint) = sandbox.place {
             resolver = endpoint.address
-            clients = sandbox.allow.sorted()
+            let own = endpoint.address.isLoopback ? [] : machine
+            clients =
+                sandbox.allow.sorted()
+                + own.compactMap { CIDR(around: $0, prefixBits: $0.isV6 ? 128 : 32) }
             hasNamespace = false
         }
         let subnets = sandbox.networks.map { networks[$0]?.subnets ?? [] }

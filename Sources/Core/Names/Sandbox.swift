@@ -26,6 +26,11 @@ package struct Sandbox: Hashable, Sendable {
             }
         }
 
+        /// Whether it is an address that other machines or containers may reach.
+        package var isExposed: Bool {
+            if case .address(let endpoint) = self { !endpoint.address.isLoopback } else { false }
+        }
+
         /// The process that the place ends with.
         package var processID: Int32? {
             switch self {
@@ -45,7 +50,7 @@ package struct Sandbox: Hashable, Sendable {
     package var networks: [DomainName]
     /// When empty, the default upstreams are used.
     package var upstreams: [UpstreamChoice] = []
-    /// Clients that are allowed in addition to loopback and the networks' subnets; only for
+    /// Clients that are allowed in addition to this machine and the networks' subnets; only for
     /// `.address`.
     package var allow: [CIDR] = []
     /// Never forwards.

@@ -125,6 +125,7 @@ struct ControlState: ~Copyable {
     }
 
     private mutating func show(_ effect: Effect) {
+        if effect.openedSandboxes.contains(where: \.place.isExposed) { review(.machine) }
         publish(effect)
         tell(.applied(effect))
         let now = Clock.now()

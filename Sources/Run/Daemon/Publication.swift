@@ -6,6 +6,8 @@ import Names
 struct Publication {
     /// The upstreams for names that are not local.
     var routes = UpstreamRoutes(defaults: [])
+    /// This machine's addresses, as far as a listener needs them.
+    var machineAddresses: [IPAddress] = []
     private var views: [PublishedView?] = []
     /// The subnets of networks on which the current views are based.
     private var subnets: [DomainName: [CIDR]] = [:]
@@ -95,6 +97,7 @@ struct Publication {
             of: sandbox,
             routes: routes,
             found: keeper.sandboxes[sandbox.name]?.found ?? FoundSettings(),
+            machine: machineAddresses,
             directory: &directory
         )
     }

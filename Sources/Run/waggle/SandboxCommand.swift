@@ -70,6 +70,11 @@ struct SandboxCommand: ParsableCommand {
             let request = try SandboxRequest(body)
             let daemon = socket.daemon(for: "sandbox", "add")
             _ = try await daemon.send("POST", ["sandboxes"], body: request.json.bytes)
+            if case .listen(let place) = request.place, !place.address.isLoopback, allow.isEmpty {
+                Console.complain(
+                    "note: \(place) answers only this machine and its networks' subnets; --allow adds other clients"
+                )
+            }
         }
 
         /// Finds the name among the values of a list flag.

@@ -13,6 +13,8 @@ package struct ReviewSchedule: Sendable {
         case endpoint(String)
         /// The rewritten files of a sandbox, by its name.
         case files(String)
+        /// The addresses from which this machine may ask a listener.
+        case machine
     }
 
     /// The rest of this round.
@@ -44,6 +46,7 @@ package struct ReviewSchedule: Sendable {
             $0.name < $1.name
         }
         all += handmade.filter { !$0.files.paths.isEmpty }.map { .files($0.name) }
+        if handmade.contains(where: \.place.isExposed) { all.append(.machine) }
         return all
     }
 }

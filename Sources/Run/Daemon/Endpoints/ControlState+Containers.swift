@@ -22,6 +22,13 @@ extension ControlState {
     mutating func review(_ subject: ReviewSchedule.Subject) {
         switch subject {
         case .endpoint(let id): followAddresses(of: id)
+        case .machine:
+            guard let all = try? NetworkInterfaces.addresses().map(\.address),
+                all != publication.machineAddresses
+            else { return }
+            publication.machineAddresses = all
+            let listeners = registry.sandboxes.values.filter(\.place.isExposed).map(\.name)
+            publication.publish(viewsOf: listeners, of: registry, keeper, to: server)
         case .files(let name):
             guard let digest = registry.sandboxes[name].flatMap(SandboxFiles.digest),
                 digest != upkeep.digests[name]
