@@ -1,4 +1,5 @@
 import Base
+import Containers
 import HTTPAPI
 import LinuxSystem
 import Names
@@ -23,7 +24,9 @@ enum RequestMapping {
         case .listen(let endpoint):
             place = .address(endpoint)
         }
-        return sandbox(request, at: place, origin: origin)
+        var result = sandbox(request, at: place, origin: origin)
+        if result.owner == nil { result.adaptToEngine() }
+        return result
     }
 
     private static func process(_ pid: Int32) throws(SystemError) -> Sandbox.Place {
