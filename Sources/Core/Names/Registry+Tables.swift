@@ -130,9 +130,21 @@ extension Registry {
         return effect
     }
 
-    func zoneTable() -> NetworkTable {
+    func zoneTable() -> NetworkTable { table(of: zone.names.sorted { $0.key < $1.key }) }
+
+    private func ownNames(of sandbox: Sandbox, _ found: FoundSettings) -> View.OwnNames {
+        var own = View.OwnNames()
+        own.project = sandbox.owner?.projectNames ?? []
+        own.hosts = sandbox.owner?.hosts ?? found.hosts
+        if policy.profile != .docker, case let all = own.hosts.names, !all.isEmpty {
+            own.table = table(of: all.map { ($0, own.hosts.records(of: $0, ttl: policy.taskTTL)) })
+        }
+        return own
+    }
+
+    private func table(of list: [(key: DomainName, value: NameRecords)]) -> NetworkTable {
         var edits: [(name: DomainName, block: [UInt8]?)] = []
-        for (name, records) in zone.names.sorted(by: { $0.key < $1.key }) {
+        for (name, records) in list {
             var block: [UInt8] = []
             let content = NameBlock.Content(records: records, sources: [], childCount: 0)
             NameBlock.append(name, content, image: compiler.image, to: &block)
@@ -231,7 +243,7 @@ extension Registry {
             clients: clients,
             resolverAddress: resolver,
             scopes: NameScopes(sandbox.owner),
-            projectNames: sandbox.owner?.projectNames ?? []
+            own: ownNames(of: sandbox, found)
         )
     }
 }

@@ -70,6 +70,7 @@ package struct Sandbox: Hashable, Sendable {
         package var stack: String
         /// The names of the containers of its Compose project, for which no other container answers.
         package var projectNames: [DomainName] = []
+        package var hosts = ExtraHosts()
 
         /// Before the name of a Compose project in `stack`, which no stack's name can begin with.
         package static let projectPrefix = "compose/"

@@ -29,6 +29,7 @@ package enum SearchStep: Hashable, Sendable {
     case apex(network: DomainName)
     case zone(name: DomainName, found: Bool)
     case delegated(DomainName)
+    case extraHost(DomainName, ExtraHosts)
     case chose(type: RecordType, count: Int)
     case lacks(type: RecordType)
     case ours(why: String)

@@ -28,6 +28,11 @@ extension View {
         let isAddress = type == .a || type == .aaaa
         var match = exactMatch(key, tables, &trace)
         let isExact = match.found != nil
+        if !isExact, own.table != nil, !isOfProject(key),
+            let verdict = inHosts(key, type, tables, &trace)
+        {
+            return verdict
+        }
         if !isExact { matchWildcard(key, tables, &match, &trace) }
         if match.isOwn {
             trace.note(.special("the records of the task's own service or stack win"))
@@ -46,7 +51,9 @@ extension View {
         }
         if match.found != nil { trace.note(.shared(type: type)) }
         let verdict = inZones(key, type, tables, &trace) ?? absent(key, type, tables, &trace)
-        let exists = match.found != nil || SpecialNames.isLocalhost(key)
+        let exists =
+            match.found != nil || own.table?.find(key, labels: key.labelCount) != nil
+            || SpecialNames.isLocalhost(key)
         switch verdict {
         case .forward(let group) where exists && !group.upstreams.isEmpty: return .supplement(group)
         case .forward where exists, .nxDomain where exists || match.isAbove:
@@ -58,7 +65,7 @@ extension View {
     }
 
     private func isOfProject(_ key: borrowing NameKey) -> Bool {
-        for place in projectNames.indices where key.labels(before: projectNames[place].bytes) == 0 {
+        for place in own.project.indices where key.labels(before: own.project[place].bytes) == 0 {
             return true
         }
         return false

@@ -41,6 +41,8 @@ package enum TableIndex: Hashable, Sendable {
     /// Index into `View.networks`.
     case network(Int)
     case zone
+    /// The container's extra hosts.
+    case hosts
 }
 
 /// The source of the SOA record for a denial.
@@ -168,7 +170,8 @@ extension View {
             return choose(found, in: table, .network(index), key, type, tables, &trace)
         }
         if let verdict = underNetworkName(key, type, tables, &trace) { return verdict }
-        return inZones(key, type, tables, &trace) ?? absent(key, type, tables, &trace)
+        return inHosts(key, type, tables, &trace) ?? inZones(key, type, tables, &trace)
+            ?? absent(key, type, tables, &trace)
     }
 
     /// Looks up `NAME.NETWORK`: the part before the network's name, in that network.
@@ -207,7 +210,9 @@ extension View {
             claimed = index
         }
         guard let claimed else { return nil }
-        if let verdict = inZones(key, type, tables, &trace) { return verdict }
+        if let verdict = inHosts(key, type, tables, &trace) ?? inZones(key, type, tables, &trace) {
+            return verdict
+        }
         trace.note(.ours(why: "it ends in the name of one of the sandbox's networks"))
         return isDocker
             ? outside(key, type, &trace)
@@ -439,6 +444,7 @@ extension View {
         switch index {
         case .network(let index): tables[networks[index].table]
         case .zone: tables.zone
+        case .hosts: own.table ?? tables.zone
         }
     }
 

@@ -23,6 +23,17 @@ package final class View: Sendable {
         }
     }
 
+    /// The names that mean something else for this container than for others on its networks.
+    package struct OwnNames: Sendable {
+        /// As in `Sandbox.Owner`.
+        var project: [DomainName] = []
+        var hosts = ExtraHosts()
+        /// The records of `hosts`; nil without any.
+        var table: NetworkTable?
+
+        package init() {}
+    }
+
     /// What the zones in its tables are to a view.
     package enum ZoneKind: Sendable {
         case none
@@ -59,8 +70,7 @@ package final class View: Sendable {
     /// The address of the resolver, and of `ns.NETWORK`.
     package let resolverAddress: IPAddress
     let scopes: NameScopes
-    /// As in `Sandbox.Owner`.
-    let projectNames: [DomainName]
+    let own: OwnNames
     /// Whether it belongs to a container of a swarm.
     package var isOfSwarm: Bool { scopes.service != 0 }
     /// Whether it answers for the zones in its tables alone, as an `AuthoritativeZone` does.
@@ -79,10 +89,10 @@ package final class View: Sendable {
         clients: [CIDR]?,
         resolverAddress: IPAddress,
         scopes: NameScopes,
-        projectNames: [DomainName] = []
+        own: OwnNames = OwnNames()
     ) {
         self.scopes = scopes
-        self.projectNames = projectNames
+        self.own = own
         self.sandbox = sandbox
         self.networks = networks
         suffixOrder = networks.indices.sorted {

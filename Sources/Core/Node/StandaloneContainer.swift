@@ -52,6 +52,8 @@ package struct StandaloneContainer: Hashable, Sendable {
         package var resolvConf: String?
         /// Nil unless Compose has created it; not stored, since it is read before each use.
         package var project: Project?
+        /// Lines such as `NAME:ADDRESS`; not stored either.
+        package var extraHosts: [String] = []
 
         package init() {}
     }

@@ -14,6 +14,8 @@ package struct TaskPlan: Sendable {
     private let assignment: Assignment
     private let standalone: StandaloneContainer?
     package let hostname: String
+    /// The lines of `/etc/hosts` for `extraHosts`; only the engine knows the address of `host-gateway`.
+    package var hostsText = ""
 
     /// Returns nil for a task that uses the machine's own network.
     ///
@@ -168,6 +170,11 @@ package struct TaskPlan: Sendable {
         { !$0.isV6 }
     }
 
+    /// The names that the user has added, as `NAME:ADDRESS`.
+    package var extraHosts: [String] {
+        standalone?.setup.extraHosts ?? spec.container?.extraHosts ?? []
+    }
+
     /// The ids of those networks in gossip, by their names.
     package var networkIDs: [String: String] {
         var ids: [String: String] = [:]
@@ -192,6 +199,7 @@ package struct TaskPlan: Sendable {
             service: "\(task.service ?? .none)",
             stack: task.template.value.serviceAnnotations.stack
         )
+        request.owner?.hosts = ExtraHosts(hostsText)
         if let project = standalone?.setup.project {
             request.owner?.stack = Sandbox.Owner.projectPrefix + project.name
             request.owner?.projectNames = project.names.compactMap { try? DomainName($0) }

@@ -226,6 +226,9 @@ struct RegistryLog: ~Copyable {
             }
             record["service"] = sandbox.owner.map { .string($0.service) }
             record["stack"] = sandbox.owner.map { .string($0.stack) }
+            if let text = sandbox.owner?.hosts.text, text != "" {
+                record["extraHosts"] = .string(text)
+            }
             if let names = sandbox.owner?.projectNames, !names.isEmpty {
                 record["projectNames"] = .strings(names.map { "\($0)" })
             }
@@ -326,6 +329,7 @@ struct RegistryLog: ~Copyable {
         request.owner?.projectNames = (record["projectNames"]?.arrayValue ?? []).compactMap {
             try? DomainName($0.stringValue ?? "")
         }
+        request.owner?.hosts = ExtraHosts(record["extraHosts"]?.stringValue ?? "")
         let place: Sandbox.Place
         switch request.place {
         case .netns(let path): place = .namespace(path: path)

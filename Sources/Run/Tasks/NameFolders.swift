@@ -78,7 +78,7 @@ package struct NameFolders: Sendable {
     // MARK: Their texts
 
     /// `extra`: lines such as `NAME:ADDRESS`.
-    private static func hosts(_ extra: [String], _ engine: EngineClient) async throws -> String {
+    static func hosts(_ extra: [String], _ engine: EngineClient) async throws -> String {
         var text = HostsFile.text(nil, hostname: nil, addresses: [])
         for line in extra {
             let name = line.prefix { $0 != ":" }

@@ -147,7 +147,19 @@ struct TaskConnections: TaskHost {
     }
 
     func serve(_ task: SwarmTask, _ pid: Int32) async throws {
-        if let plan = plan(task) { try await networks.serve(plan, of: task.id, pid) }
+        guard var plan = plan(task) else { return }
+        if !plan.extraHosts.isEmpty {
+            do {
+                plan.hostsText = try await NameFolders.hosts(
+                    plan.extraHosts,
+                    own.standalone.engine()
+                )
+            } catch let refusal as TaskRefusal {
+                // The container has its file already, and must not end for this.
+                warn("the extra hosts of \(plan.hostname) are not in DNS: \(refusal)")
+            }
+        }
+        try await networks.serve(plan, of: task.id, pid)
     }
 
     func release(

@@ -40,6 +40,11 @@ package struct SandboxFiles: ~Copyable {
                         addresses: wanted.addresses
                     )
                 }
+                found = found ?? FoundSettings()
+                found?.hosts = ExtraHosts(
+                    Self.text(path, of: sandbox) ?? "",
+                    besides: wanted.addresses
+                )
             }
             if let path = wanted.hostnameFile, let hostname = wanted.hostname {
                 try fit(path, as: "hostname", usual: "/etc/hostname", of: sandbox) { _ in

@@ -31,6 +31,7 @@ package struct ContainerNamespace: Sendable {
         setup.hostname = [config?["Hostname"], config?["Domainname"]]
             .compactMap { $0?.stringValue }.filter { $0 != "" }.joined(separator: ".")
         setup.servers = settings["Dns"].texts
+        setup.extraHosts = settings["ExtraHosts"].texts
         setup.sysctls = settings["Sysctls"].keys
         setup.interfaceSettings = (settings["Sysctls"]?.objectValue ?? []).compactMap {
             KernelSetting(interfaceSysctl: $0.key, $0.value.stringValue ?? "")

@@ -32,6 +32,8 @@ package struct FoundSettings: Hashable, Sendable {
     package var upstreams: [UpstreamChoice]
     /// Whether the file sets `ndots`.
     package var hasNdots: Bool
+    /// The names of the container's hosts file.
+    package var hosts = ExtraHosts()
 
     package init(upstreams: [UpstreamChoice] = [], hasNdots: Bool = false) {
         self.upstreams = upstreams

@@ -91,6 +91,7 @@ enum Explanation {
             .init("network \(network)", "the query is for the network itself")
         case .zone(let name, let found):
             .init("zone files", "\(name): \(found ? "found" : "no such name")")
+        case .extraHost(let name, _): .init("extra hosts", "\(name): found")
         case .delegated(let domain):
             .init("zone files", "\(domain) is delegated to other servers")
         case .chose(let type, let count):
@@ -196,6 +197,8 @@ enum Explanation {
                 records = registry.records(of: name, in: network)
             case .zone(let name, found: true), .apex(let name):
                 records = registry.zone.names[name]
+            case .extraHost(let name, let hosts):
+                records = hosts.records(of: name, ttl: registry.policy.taskTTL)
             case .chose(let type, _): chosen = type
             default: break
             }
