@@ -17,6 +17,8 @@ package enum Change: Hashable, Sendable {
     case renewEndpoint(String, until: Moment)
     case attach(DomainName, subnets: [CIDR], origin: Origin)
     case detach(DomainName)
+    /// From now on a name means the network of the swarm with this id; nil ends that.
+    case setOverlay(DomainName, id: String?)
 }
 
 /// The consequences of a change.
@@ -108,6 +110,10 @@ package enum RegistryError: Error, Hashable, Sendable {
         wants: [IPAddress]
     )
     case noNetwork(DomainName)
+    /// A service of the swarm has a name that an endpoint wants.
+    case nameOfService(DomainName, network: DomainName)
+    /// Earlier endpoints or sandboxes use an overlay's name for a network of their own.
+    case otherNetwork(DomainName)
     /// The configuration file declares it.
     case ownedByFile(String)
     case networkInUse(DomainName, sandboxes: Int, endpoints: Int)
@@ -122,7 +128,7 @@ package enum RegistryError: Error, Hashable, Sendable {
         case .noSandbox, .noEndpoint, .noNetwork: .notFound
         case .noNetworks, .repeatedNetwork, .placeChanged, .noAddress, .notRenewable: .invalid
         case .sandboxExists, .placeTaken, .tooManySandboxes, .endpointExists, .tooManyEndpoints,
-            .serviceClash, .networkInUse, .ownedByFile:
+            .serviceClash, .networkInUse, .ownedByFile, .nameOfService, .otherNetwork:
             .conflict
         }
     }
@@ -160,6 +166,11 @@ extension RegistryError: CustomStringConvertible {
                 + "says \(Self.mode(wants)); use the same --vip for every task of a service"
         case .noNetwork(let name):
             "network \(name): this node is not attached to it; see 'waggle network ls'"
+        case .nameOfService(let name, let network):
+            "endpoint: a service on the network \(network) has the name \(name); choose another name"
+        case .otherNetwork(let name):
+            "network \(name): this node has endpoints or sandboxes on a network of that name, which is not the swarm's; "
+                + "remove them first, and add them again if they belong on the swarm's network"
         case .ownedByFile(let what):
             "\(what): it is defined in the configuration file; remove it there and send SIGHUP"
         case .networkInUse(let name, let sandboxes, let endpoints):

@@ -19,6 +19,8 @@ package struct Endpoint: Sendable {
     package internal(set) var isSuspected = false
     /// Whether it was added with an address that an interface of its sandbox or process had.
     package var isContainer = false
+    /// Whether it was added by hand to a network of a swarm, whose services keep their names.
+    package var yieldsToServices = false
     private var more: More?
 
     private struct Details: Hashable, Sendable {
@@ -157,6 +159,7 @@ extension Endpoint: Hashable {
             && left.origin == right.origin && left.drained == right.drained
             && left.isSuspected == right.isSuspected && left.isStarting == right.isStarting
             && left.isContainer == right.isContainer
+            && left.yieldsToServices == right.yieldsToServices
             && left.more?.details == right.more?.details
     }
 

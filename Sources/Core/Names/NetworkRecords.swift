@@ -183,6 +183,25 @@ package struct NetworkRecords {
         of name: DomainName,
         from endpoints: some Collection<Endpoint>
     ) -> NameRecords {
+        guard endpoints.contains(where: \.yieldsToServices) else {
+            return allRecords(of: name, from: endpoints)
+        }
+        let others = endpoints.filter { !$0.yieldsToServices }
+        if declares(name) || others.contains(where: { $0.service != nil }) {
+            return allRecords(of: name, from: others)
+        }
+        var records = allRecords(of: name, from: endpoints)
+        // A service on another of the client's networks may have the name.
+        if others.isEmpty {
+            records.variants.append(.init(scope: NameScopes.yielding.service, sets: []))
+        }
+        return records
+    }
+
+    private func allRecords(
+        of name: DomainName,
+        from endpoints: some Collection<Endpoint>
+    ) -> NameRecords {
         let owner = Owner(name)
         let settlement = ServiceSettlement(endpoints)
         let declared = directory.services(with: name)

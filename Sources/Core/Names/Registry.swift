@@ -147,7 +147,7 @@ package struct Registry: ~Copyable {
             if case .renewEndpoint = change {
                 guard case .timeToLive = endpoint.tie else { throw .notRenewable(id) }
             }
-        case .attach: break
+        case .attach, .setOverlay: break
         case .detach(let network): try checkDetach(network)
         }
     }
@@ -205,6 +205,7 @@ package struct Registry: ~Copyable {
                 endpoints.change(id) { $0.tie = .timeToLive(seconds: seconds, until: until) }
                 endpointDeadlines.set(id, at: until)
             }
+        case .setOverlay(let network, let id): discovery.overlays[network] = id
         case .attach(let network, let subnets, let origin):
             attach(network, &effect)
             networks[network]?.explicit = origin

@@ -16,7 +16,10 @@ extension View {
         /// Whether local names lie below the name.
         var isAbove = false
 
-        var isSettled: Bool { isOwn || found?.setCount ?? 0 > 0 }
+        /// Whether the entry counts only if no other network has the name.
+        var yields = false
+
+        var isSettled: Bool { isOwn || found?.setCount ?? 0 > 0 && !yields }
     }
 
     func inSwarm<Trace: SearchTrace>(
@@ -132,14 +135,17 @@ extension View {
         _ match: inout Match
     ) {
         let own = table.variant(of: found, for: scopes)
-        guard own != nil || match.found == nil || !match.isSettled && found.setCount > 0 else {
+        let yields = table.variant(of: found, for: .yielding) != nil
+        let isBetter = !yields && (match.yields || !match.isSettled && found.setCount > 0)
+        guard own != nil || match.found == nil || isBetter else {
             return
         }
         match = Match(
             found: own ?? found,
             network: index,
             isUnderNetwork: isUnderNetwork,
-            isOwn: own != nil
+            isOwn: own != nil,
+            yields: yields
         )
     }
 

@@ -148,6 +148,7 @@ extension View {
         }
         // Look up the whole name in each network, in priority order.
         var first: (found: NetworkTable.Found, index: Int)?
+        var yielding: (found: NetworkTable.Found, index: Int)?
         for index in networks.indices {
             let table = tables[networks[index].table]
             let found = table.find(key, labels: key.labelCount)
@@ -159,13 +160,17 @@ extension View {
                 trace.note(.special("the records of the task's own service or stack win"))
                 return choose(own, in: table, .network(index), key, type, tables, &trace)
             }
+            if table.variant(of: found, for: .yielding) != nil {
+                yielding = yielding ?? (found, index)
+                continue
+            }
             // A later network may have the name for the client's own stack.
             if scopes.stack == 0 {
                 return choose(found, in: table, .network(index), key, type, tables, &trace)
             }
             if first == nil { first = (found, index) }
         }
-        if let (found, index) = first {
+        if let (found, index) = first ?? yielding {
             let table = tables[networks[index].table]
             return choose(found, in: table, .network(index), key, type, tables, &trace)
         }

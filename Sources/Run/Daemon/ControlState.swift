@@ -179,6 +179,7 @@ struct ControlState: ~Copyable {
             throw .system("sandbox \(request.name): \(error); specify the id of a running process")
         }
         try check(.addSandbox(sandbox))
+        if sandbox.owner == nil { try useOverlays(among: sandbox.networks) }
         keeper.handle(.add(sandbox), at: Clock.now())
         if let problem = runKeeper() {
             let subject = problem.kind == .file ? "" : "sandbox \(request.name): "
@@ -237,6 +238,7 @@ struct ControlState: ~Copyable {
         }
         markContainers(among: &new)
         try check(.addEndpoints(new))
+        try placeOnOverlays(&new)
         try save([.addEndpoints(new)] + renewals)
         return ids
     }
@@ -335,7 +337,7 @@ extension Change {
             .setHealth(let id, _),
             .renewEndpoint(let id, _):
             "endpoint \(id)"
-        case .attach(let name, _, _), .detach(let name): "network \(name)"
+        case .attach(let name, _, _), .detach(let name), .setOverlay(let name, _): "network \(name)"
         }
     }
 }

@@ -77,6 +77,7 @@ package struct Daemon: Sendable {
             loop.stop()
             throw error
         }
+        try await loop.perform { $0.upkeep.swarmState = { swarm.manager?.state } }
         await swarm.begin(createsSwarm: configuration.cluster?.begins ?? false)
         let api: APIServer
         do {

@@ -163,7 +163,10 @@ struct RegistryLog: ~Copyable {
         let sandboxes = registry.sandboxes.values.sorted { $0.name < $1.name }
             .map { Change.addSandbox($0) }
         var file = try log.beginReplacement()
-        let records = (networks + sandboxes).compactMap { Self.record($0)?.bytes }
+        let overlays = registry.discovery.overlays.sorted { $0.key < $1.key }.map {
+            Change.setOverlay($0.key, id: $0.value)
+        }
+        let records = (overlays + networks + sandboxes).compactMap { Self.record($0)?.bytes }
         do throws(SystemError) {
             try log.append(records, to: &file)
         } catch {
@@ -255,6 +258,8 @@ struct RegistryLog: ~Copyable {
                 "op": "attach",
                 "value": NetworkAttach(name: "\(name)", subnets: subnets).json,
             ]
+        case .setOverlay(let name, let id):
+            return ["op": "overlay", "name": .string("\(name)"), "id": .optional(id)]
         case .detach(let name):
             return ["op": "detach", "name": .string("\(name)")]
         }
@@ -274,6 +279,7 @@ struct RegistryLog: ~Copyable {
             item[key] = .strings(names.map { "\($0)" })
         }
         if endpoint.drained { item["drained"] = true }
+        if endpoint.yieldsToServices { item["yields"] = true }
         if endpoint.isContainer { item["container"] = true }
         if endpoint.isStarting { item["starting"] = true }
         if case .process(_, let startTime) = endpoint.tie {
@@ -302,6 +308,7 @@ struct RegistryLog: ~Copyable {
         case "attach":
             let attach = try NetworkAttach(record["value"] ?? .null)
             saved.take(RequestMapping.change(attach, origin: .command))
+        case "overlay": saved.take(.setOverlay(try DomainName(name), id: record["id"]?.stringValue))
         case "detach": saved.take(.detach(try DomainName(name)))
         case "service":
             guard let network = record["network"]?.stringValue,
@@ -364,6 +371,7 @@ struct RegistryLog: ~Copyable {
         if let all = try names("aliases") { endpoint.aliases = all }
         if let all = try names("taskAliases") { endpoint.taskAliases = all }
         endpoint.drained = item["drained"] == .bool(true)
+        endpoint.yieldsToServices = item["yields"] == .bool(true)
         endpoint.isContainer = item["container"] == .bool(true)
         if let text = item["check"]?.stringValue, let seconds = item["checkInterval"]?.intValue {
             guard EndpointCheck.intervals.contains(seconds) else { throw ReplayError.shape }

@@ -38,6 +38,7 @@ package struct EndpointRecord: Hashable, Sendable {
         var isStarting = false
         var isFailing = false
         var isContainer = false
+        var yieldsToServices = false
         var checkOutput: [UInt8] = []
     }
 
@@ -100,6 +101,12 @@ package struct EndpointRecord: Hashable, Sendable {
     package var isContainer: Bool {
         get { marks.isContainer }
         set { marks.isContainer = newValue }
+    }
+
+    /// Field 113: it was added by hand to a network of a swarm.
+    package var yieldsToServices: Bool {
+        get { marks.yieldsToServices }
+        set { marks.yieldsToServices = newValue }
     }
 
     /// Field 111: the last result of its check; empty without one.

@@ -73,6 +73,8 @@ package struct Discovery: Sendable {
     package internal(set) var degradedOwners: Set<NodeName> = []
     /// The services that the swarm's managers have declared, by network.
     var directories: [DomainName: ServiceDirectory] = [:]
+    /// The ids of the swarm's networks that commands have named, by their names.
+    package internal(set) var overlays: [DomainName: String] = [:]
     /// Places of remote endpoints by owner.
     var placesByOwner: [NodeName: Set<UInt32>] = [:]
 

@@ -37,6 +37,7 @@ extension Endpoint {
         drained = record.isDisabled
         isStarting = record.isStarting
         isContainer = record.isContainer
+        yieldsToServices = record.yieldsToServices
         if record.isFailing || !record.checkOutput.isEmpty {
             health = CheckResult(
                 isFailing: record.isFailing,
@@ -116,6 +117,7 @@ extension EndpointRecord {
         isDisabled = endpoint.drained
         isStarting = endpoint.isStarting
         isContainer = endpoint.isContainer
+        yieldsToServices = endpoint.yieldsToServices
         isFailing = endpoint.health?.isFailing ?? false
         checkOutput = Array((endpoint.health?.output ?? "").utf8)
     }

@@ -49,6 +49,17 @@ package struct ServiceDirectory: Sendable {
         placesByName.isEmpty ? [] : placesByName[name]?.map { services[$0] } ?? []
     }
 
+    /// Every name that exists because of a service.
+    package var serviceNames: Set<DomainName> { Set(placesByName.keys) }
+
+    /// Whether an endpoint joins one of the services on purpose, by its id or its virtual IP.
+    package func hasService(of endpoint: Endpoint) -> Bool {
+        guard let own = endpoint.service, let declared = service(named: own.name) else {
+            return false
+        }
+        return own.id == declared.id || own.vip4 != nil && own.vip4 == declared.vip
+    }
+
     func service(named name: DomainName) -> DeclaredService? {
         if placesByName.isEmpty { return nil }
         return placesByName[name]?.first { services[$0].name == name }.map { services[$0] }

@@ -13,6 +13,8 @@ package struct ReviewSchedule: Sendable {
         case endpoint(String)
         /// The rewritten files of a sandbox, by its name.
         case files(String)
+        /// The id of a network of the swarm that commands have named.
+        case overlay(DomainName)
         /// The addresses from which this machine may ask a listener.
         case machine
     }
@@ -47,6 +49,6 @@ package struct ReviewSchedule: Sendable {
         }
         all += handmade.filter { !$0.files.paths.isEmpty }.map { .files($0.name) }
         if handmade.contains(where: \.place.isExposed) { all.append(.machine) }
-        return all
+        return all + registry.discovery.overlays.keys.sorted().map(Subject.overlay)
     }
 }

@@ -3,6 +3,7 @@ import Base
 /// The objects that commands had added before a restart, replayed from their changes.
 package struct SavedObjects: Sendable {
     private var subnetsByNetwork: [DomainName: [CIDR]] = [:]
+    private var overlays: [DomainName: String] = [:]
     private var sandboxesByName: [String: Sandbox] = [:]
     private var endpointsByID: [String: Endpoint] = [:]
     /// Services that were known and had no tasks.
@@ -12,9 +13,13 @@ package struct SavedObjects: Sendable {
 
     /// The changes that add the networks and sandboxes again.
     var changes: [Change] {
-        subnetsByNetwork.sorted { $0.key < $1.key }.map {
+        let named = overlays.sorted { $0.key < $1.key }.map {
+            Change.setOverlay($0.key, id: $0.value)
+        }
+        return subnetsByNetwork.sorted { $0.key < $1.key }.map {
             .attach($0.key, subnets: $0.value, origin: .command)
-        } + sandboxesByName.values.sorted { $0.name < $1.name }.map { .addSandbox($0) }
+        } + sandboxesByName.values.sorted { $0.name < $1.name }.map { Change.addSandbox($0) }
+            + named
     }
 
     /// The endpoints, by id.
@@ -37,6 +42,7 @@ package struct SavedObjects: Sendable {
         case .undrainEndpoint(let id): endpointsByID[id]?.drained = false
         case .renewEndpoint, .setHealth: break
         case .attach(let name, let subnets, _): subnetsByNetwork[name] = subnets
+        case .setOverlay(let name, let id): overlays[name] = id
         case .detach(let name): subnetsByNetwork[name] = nil
         }
     }

@@ -170,6 +170,9 @@ extension ControlState {
             try renew(id)
             return .done
         case .attachNetwork(let attach):
+            if registry.networks[RequestMapping.name(attach.name)] == nil {
+                try useOverlays(among: [RequestMapping.name(attach.name)])
+            }
             try commit(RequestMapping.change(attach, origin: .command))
             return .done
         case .detachNetwork(let text):

@@ -22,6 +22,7 @@ extension ControlState {
     mutating func review(_ subject: ReviewSchedule.Subject) {
         switch subject {
         case .endpoint(let id): followAddresses(of: id)
+        case .overlay(let name): reviewOverlay(name)
         case .machine:
             guard let all = try? NetworkInterfaces.addresses().map(\.address),
                 all != publication.machineAddresses

@@ -13,6 +13,7 @@ extension ControlState {
         gossip.plane = .serving
         gossip.service = service
         gossip.problems = service.problems
+        if service.isOfSwarm { restoreOverlays() }
         if let run = service.run { tell(.began(run)) }
         // Events that came before this are reported only once they are taken.
         followGossip()
@@ -54,6 +55,8 @@ extension ControlState {
         follow(registry.declare([:]))
         follow(registry.follow(swarm: []))
         change { $0 = SwarmTables() }
+        // A change that is stored later cannot fail.
+        try? save(registry.discovery.overlays.keys.map { .setOverlay($0, id: nil) }, .eventual)
     }
 
     /// Takes the events of the gossip cluster.

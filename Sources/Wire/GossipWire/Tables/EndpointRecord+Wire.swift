@@ -33,6 +33,7 @@ extension EndpointRecord {
             case 109: isStarting = try field.flag()
             case 110: isFailing = try field.flag()
             case 112: isContainer = try field.flag()
+            case 113: yieldsToServices = try field.flag()
             case 101: weight = UInt32(clamping: try field.integer())
             default: continue
             }
@@ -138,6 +139,7 @@ extension EndpointRecord {
         out.append(field: 110, flag: isFailing)
         out.append(field: 111, bytes: checkOutput)
         out.append(field: 112, flag: isContainer)
+        out.append(field: 113, flag: yieldsToServices)
         return out
     }
 }
