@@ -29,6 +29,7 @@ enum Explanation {
         steps += outcome.steps
         steps += further(verdict, type, name, view, state)
         steps += recordsBehind(name, view, state)
+        steps += Reports.failedNodes(with: name, in: view, state)
         if case .answer = verdict { steps += connections(to: set, view, state) }
         return ExplainReport(
             name: "\(name)",

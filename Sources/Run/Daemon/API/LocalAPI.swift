@@ -65,7 +65,11 @@ struct LocalAPI: Sendable {
             if let failure { return failure }
         }
         let index = try await loop.perform { state in state.waiters.index }
-        return await gossip.answer(route, index: index)
+        let response = await gossip.answer(route, index: index)
+        guard case .forget(let node) = route else { return response }
+        // The list of members may have dropped the node by itself.
+        let hadNames = try await loop.perform { $0.gossip.tables.lostNames.forget(node) }
+        return hadNames && response.status == 404 ? .done : response
     }
 
     private func network(_ text: String) async throws -> APIResponse {

@@ -66,7 +66,7 @@ enum Reports {
                     "give the containers of each node their own subnet, and add routes between the nodes"
             )
         }
-        list += state.gossip.problems
+        list += state.gossip.problems + failedNodes(state)
         for cause in state.gossip.tables.problems { add(.gossip, cause) }
         for cause in state.configuration.notYetBuilt { add(.configuration, "\(cause)") }
         return list

@@ -27,7 +27,15 @@ extension TableSync {
             switch item {
             case .change(let change):
                 if change.isOwnerLost { lose(change.owner) }
-                if let change = take(change, at: now) { changes.append(change) }
+                guard let remote = take(change, at: now) else { continue }
+                changes.append(remote)
+                if change.isOwnerLost,
+                    let place = registry.networks[remote.network]?.remotePlaces[
+                        String(decoding: remote.key, as: UTF8.self)
+                    ]
+                {
+                    faults.lostNames.add(registry.endpoints[place], of: change.owner, at: now)
+                }
             case .synced(let id, let progress):
                 if tables[id]?.awaited == nil { advance(id, to: progress) }
             case .refused(let change, let refusal): note(change, refusal)

@@ -95,6 +95,7 @@ extension TableSync {
         var refused: Set<Complaint> = []
         /// When to ask for a new id; nil unless another machine has this node's.
         var nextIdentity: Moment?
+        var lostNames = LostNames()
     }
 
     /// The peers and backends as they were last reported.

@@ -44,6 +44,12 @@ package struct TableSync: ~Copyable {
         self.codec = codec
     }
 
+    /// The endpoints of nodes that have failed.
+    package var lostNames: LostNames {
+        get { faults.lostNames }
+        set { faults.lostNames = newValue }
+    }
+
     /// Problems with announcements.
     package var problems: [Complaint] {
         var all: [Complaint] = faults.unspeakable.sorted().map {
@@ -178,6 +184,7 @@ package struct TableSync: ~Copyable {
             guard case .joined(let node) = news.event, node != run.own else { continue }
             hasNewMember = true
             members.others.insert(node)
+            faults.lostNames.forget(LostNames.node(of: node))
             if isTwin(news.meta, of: run), faults.nextIdentity == nil { faults.nextIdentity = now }
         }
         // NetworkDB asks again by itself on the node that joins, but not on the one that is joined.
@@ -186,6 +193,15 @@ package struct TableSync: ~Copyable {
             turn.inputs.append(.syncWhereAlone)
         }
         var verdicts = all.compactMap { members.judge($0) }
+        for case .died(let node) in all.map(\.event) {
+            // An earlier run may be given up after the next one has joined.
+            let present = (members.others.subtracting(members.absent).sorted() + [run.own]).map(
+                LostNames.node
+            )
+            if !present.contains(LostNames.node(of: node)) {
+                faults.lostNames.noteFailure(of: node, at: now)
+            }
+        }
         if run.isOfSwarm { verdicts = members.returning.follow(verdicts, at: now) }
         turn.effect.merge(registry.degrade(verdicts))
         if members.absent == absent { return }
