@@ -145,6 +145,8 @@ package struct SandboxReport: Sendable, Hashable {
     package var address: String?
     /// The servers in its resolv.conf before the rewrite.
     package var foundUpstreams: [UpstreamChoice]
+    /// The names of the endpoints that end with it, by which `--from` finds it.
+    package var names: [String] = []
 
     package init(
         request: SandboxRequest,

@@ -36,7 +36,18 @@ extension LinuxMachine {
     }
 
     func sandboxes() async throws -> [SandboxReport] {
-        try await environment.loop.perform { Reports.sandboxes($0) }
+        try await environment.loop.perform { state in
+            var reports = Reports.sandboxes(state)
+            for (index, report) in reports.enumerated() where report.request.owner == nil {
+                reports[index].names = state.registry.endpoints(ofSandbox: report.request.name)
+                    .flatMap { endpoint in
+                        ([endpoint.name, endpoint.service?.name].compactMap(\.self)
+                            + endpoint.taskAliases).map { "\($0)" }
+                            + [endpoint.containerID].compactMap(\.self)
+                    }
+            }
+            return reports
+        }
     }
 
     func explain(
@@ -45,7 +56,13 @@ extension LinuxMachine {
         in sandbox: String
     ) async throws -> LocalExplanation? {
         try await environment.loop.perform { state in
-            guard let sandbox = state.registry.sandboxes[sandbox] else { return nil }
+            var found = state.registry.sandboxes[sandbox]
+            if found == nil, let network = try? DomainName(sandbox),
+                state.registry.networks[network]?.isInUse == true
+            {
+                found = Sandbox(name: sandbox, place: .namespace(path: ""), networks: [network])
+            }
+            guard let sandbox = found else { return nil }
             let view = state.publication.view(of: sandbox, state.registry, state.keeper)
             var key = NameKey(seed: state.registry.seed)
             key.load(name)

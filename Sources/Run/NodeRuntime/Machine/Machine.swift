@@ -66,7 +66,7 @@ package protocol Machine: Sendable {
     func announce(isZoneClosed: Bool)
     /// The resolvers of this node.
     func sandboxes() async throws -> [SandboxReport]
-    /// How one of them answers a query.
+    /// How one of them answers a query, or how one would on the network with this name.
     func explain(
         _ name: DomainName,
         _ type: RecordType,

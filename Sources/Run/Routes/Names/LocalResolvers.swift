@@ -79,6 +79,7 @@ struct LocalResolvers: Sendable {
         }
         let ids = Set(tasks.map(\.id) + standalone.map(\.id))
         return all.first { TaskPlan.task(ofSandbox: $0.request.name).map(ids.contains) == true }
+            ?? all.first { $0.names.contains(text.lowercased()) }
             // A container on fewer networks resolves less of others.
             ?? all.filter { $0.request.networks.contains(text) }.min {
                 $0.request.networks.count < $1.request.networks.count

@@ -5,6 +5,7 @@ import ClusterPort
 import DockerWire
 import HTTPAPI
 package import JSONWire
+import Names
 import Node
 import SwarmCore
 import Waiting
@@ -23,9 +24,25 @@ package struct ResolverSearch: Sendable {
         (self.swarm, local) = (swarm, LocalResolvers(swarm: swarm))
     }
 
+    /// The sandbox on this node, or one without a resolver for a network that no container is on.
+    private func sandbox(of text: String) async throws -> SandboxReport? {
+        if let sandbox = try await local.sandbox(of: text) { return sandbox }
+        guard (try? places(of: text)) == nil,
+            try await swarm.machine.explain(.root, .a, in: text) != nil
+        else { return nil }
+        let request = SandboxRequest(
+            name: text,
+            place: .netns("/proc/self/ns/net"),
+            networks: [text]
+        )
+        let advice =
+            "no sandbox is on this network; use 'waggle explain', or 'waggle sandbox add probe --listen 127.0.0.1:0 --network \(text)'"
+        return SandboxReport(request: request, origin: .command, state: .failed, error: advice)
+    }
+
     /// The sandbox's document; with `isAnywhere`, `{"node": HOSTNAME}` for one of another node.
     package func resolver(of text: String, isAnywhere: Bool) async throws -> JSONValue {
-        if let sandbox = try await local.sandbox(of: text) { return sandbox.json }
+        if let sandbox = try await sandbox(of: text) { return sandbox.json }
         let node = try places(of: text)[0].node.hostname
         guard isAnywhere else {
             throw DockerFault(404, "\(text) has no task on this node; run the command on \(node)")
@@ -46,7 +63,7 @@ package struct ResolverSearch: Sendable {
         guard (12...65_535).contains(message.count) else {
             throw DockerFault(400, "the body is no DNS message")
         }
-        if let sandbox = try await local.sandbox(of: text) {
+        if let sandbox = try await sandbox(of: text) {
             return try await local.query(message, isStream: isStream, in: sandbox, server: server)
         }
         return try await ask(text) { from in
@@ -62,7 +79,7 @@ package struct ResolverSearch: Sendable {
         from text: String
     ) async throws -> JSONValue {
         var (explained, node): (LocalResolvers.Explained, String?)
-        if let sandbox = try await local.sandbox(of: text) {
+        if let sandbox = try await sandbox(of: text) {
             (explained, node) = (try await local.explain(name, type, in: sandbox), nil)
         } else {
             (explained, node) = try await ask(text) { .explain(name: name, type: type, from: $0) }
