@@ -131,7 +131,6 @@ struct GossipClusterTests {
             ("join nowhere", 2, "is neither an IP address"), ("join", 2, "addr"),
             ("forget n7", 4, "no member n7"), ("forget n1", 1, "only a member that is dead"),
             ("keys use 00000000", 4, "no such key"), ("keys", 2, "is missing"),
-            ("join 10.99.0.1", 2, "is this node"),
         ]
     )
     func refusals(command: String, status: Int32, why: String) async throws {
@@ -253,7 +252,7 @@ struct GossipClusterTests {
             let list = (1...64).map { "\"10.98.0.\($0)\"" }.joined(separator: ", ")
             var start = Node.Start(
                 configuration: """
-                    {"gossip": {"bind": "127.0.0.1:7946", "join": [\(list)]}}
+                    {"gossip": {"bind": "0.0.0.0:7946", "join": [\(list)]}}
                     """,
                 prefix: space.inside
             )

@@ -48,8 +48,8 @@ struct JoinCommand: AsyncParsableCommand {
         commandName: "join",
         abstract: "Join a gossip cluster; for a swarm, use 'docker swarm join'.",
         discussion: """
-            The daemon retries addresses that do not answer, at growing intervals, until it stops or \
-            leaves the cluster.
+            The first node joins its own address. A node stays a member, also across restarts, and \
+            retries addresses that do not answer, until 'waggle leave'.
             """
     )
 
@@ -82,8 +82,12 @@ struct JoinCommand: AsyncParsableCommand {
         let body: JSONValue = ["addresses": .strings(addresses)]
         let response = try await daemon.send("POST", ["join"], body: body.bytes)
         try daemon.print(response, asJSON: json.json) { document in
+            if let warning = document["warning"]?.stringValue {
+                Console.complain("warning: \(warning)")
+            }
             let joined = Table.cell(document["joined"])
-            return "joined \(joined); \(Table.cell(document["members"])) members"
+            let noun = document["members"]?.intValue == 1 ? "member" : "members"
+            return "joined \(joined); \(Table.cell(document["members"])) \(noun)"
         }
     }
 }

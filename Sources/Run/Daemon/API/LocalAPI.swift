@@ -59,11 +59,21 @@ struct LocalAPI: Sendable {
     )
 
     private func answer(_ route: GossipRoute) async throws -> APIResponse {
-        guard let gossip = gossip.service else { return Self.isOff }
-        if case .leave(isDraining: true) = route, !gossip.isOfSwarm {
-            let failure = try await loop.perform { state in state.drainAll() }
-            if let failure { return failure }
+        if case .join(let seeds) = route {
+            return .json(
+                try await gossip.join(seeds),
+                index: try await loop.perform { $0.waiters.index }
+            )
         }
+        if case .leave(let isDraining) = route {
+            if await !gossip.isOutside, let refusal = route.refusalInSwarm { return refusal }
+            if isDraining, let failure = try await loop.perform({ $0.drainAll() }) {
+                return failure
+            }
+            try await gossip.leaveCluster()
+            return .done
+        }
+        guard let gossip = gossip.service else { return Self.isOff }
         let index = try await loop.perform { state in state.waiters.index }
         let response = await gossip.answer(route, index: index)
         guard case .forget(let node) = route else { return response }

@@ -17,6 +17,7 @@ import Waiting
 actor GossipControl {
     /// The members through which a node with a new id joins again.
     private static let seedsMax = 8
+    private static let retryPause = Duration.seconds(3)
 
     nonisolated let loop: ControlLoop
     /// Changes whenever the members or their notes may have.
@@ -27,8 +28,9 @@ actor GossipControl {
     /// The swarm whose gossip runs.
     private var swarm: SwarmGossip?
     /// Whether the node is known to be in no swarm, so that it enters the next one as a new node.
-    private var isOutside = false
+    private(set) var isOutside = false
     private var lastChange: Task<Void, any Error>?
+    private var retry: Task<Void, any Error>?
 
     init(loop: ControlLoop, logger: Logger) {
         self.loop = loop
@@ -90,12 +92,13 @@ actor GossipControl {
     ///
     /// A member of a swarm does not leave, because its containers live on.
     func end(isLeaving: Bool) async {
+        retry?.cancel()
         let service = running.withLock { $0.take() }
         await service?.end(isLeaving: isLeaving && !(service?.isOfSwarm ?? false))
     }
 
     /// Makes one change after the other: each waits for other nodes.
-    private func inTurn(
+    func inTurn(
         _ change: @escaping @Sendable (isolated GossipControl) async throws -> Void
     ) async throws {
         let before = lastChange
@@ -112,8 +115,13 @@ actor GossipControl {
     private func startConfigured() async throws {
         isOutside = true
         let configuration = try await loop.perform { state in state.configuration }
-        guard let settings = configuration.gossip else { return }
-        let plan = try GossipPlan(configuration, settings)
+        guard var settings = configuration.gossip else { return }
+        let files = GossipFiles(directory: configuration.stateDirectory)
+        let stored = try StoredJoin(files)
+        let members = stored == nil ? [] : files.members()
+        settings = stored?.applied(to: settings, members: members) ?? settings
+        var plan = try GossipPlan(configuration, settings)
+        plan.earlierMembers = members.map { .address($0) }.filter { !settings.join.contains($0) }
         do {
             try await start(plan, configuration)
         } catch let error as SystemError {
@@ -126,11 +134,21 @@ actor GossipControl {
             }
             // Gossip at the default address was not configured, so its failure is only a warning.
             await fail(Complaint("gossip is off: \(settings.bind): \(error)", fix: advice))
+            if stored != nil { retryStart() }
+        }
+    }
+
+    /// Starts gossip later: a machine may get its address after the daemon's start.
+    private func retryStart() {
+        retry?.cancel()
+        retry = Task {
+            try await Task.sleep(for: Self.retryPause)
+            try await inTurn { if $0.service == nil, $0.isOutside { await $0.restore() } }
         }
     }
 
     /// Starts the configured gossip of a daemon that runs, which does not end if that fails.
-    private func restore() async {
+    func restore() async {
         do {
             try await startConfigured()
         } catch {
@@ -156,6 +174,12 @@ actor GossipControl {
         do {
             try await start(plan, configuration)
             (swarm, isOutside) = (new, false)
+            let files = GossipFiles(directory: configuration.stateDirectory)
+            if files.hasJoined {
+                logger.warning("gossip: the swarm replaces the cluster of 'waggle join'")
+            }
+            // A file that stays is not read while the node is in the swarm.
+            try? StoredJoin.remove(from: files)
         } catch let error as SystemError {
             let advice =
                 error.isAddressInUse
@@ -228,7 +252,7 @@ actor GossipControl {
     }
 
     /// Leaves the cluster and forgets the names of its other nodes.
-    private func stop(isLeaving: Bool = true) async throws {
+    func stop(isLeaving: Bool = true) async throws {
         let service = running.withLock { $0.take() }
         memberNews.publish(())
         await service?.end(isLeaving: isLeaving)
@@ -236,9 +260,11 @@ actor GossipControl {
     }
 
     private func fail(_ problem: Complaint) async {
-        logger.warning("\(problem)")
         // Only a daemon that ends refuses this.
         try? await loop.perform { state in
+            if state.gossip.problems.first?.complaint != problem {
+                state.logger.warning("\(problem)")
+            }
             state.gossip.plane = .failed
             state.gossip.problems = [Problem(.gossip, problem)]
         }

@@ -17,6 +17,8 @@ package struct GossipFiles: Sendable {
     }
 
     var keysPath: String { "\(directory)/gossip.keys" }
+    var joinPath: String { "\(directory)/gossip.join" }
+    var hasJoined: Bool { FileManager.default.fileExists(atPath: joinPath) }
     private var idPath: String { "\(directory)/node.id" }
     private var incarnationPath: String { "\(directory)/gossip.incarnation" }
 
@@ -77,7 +79,7 @@ package struct GossipFiles: Sendable {
 
     private var membersPath: String { "\(directory)/gossip.members" }
 
-    /// Where other nodes of the swarm were before the start; empty if nothing is known.
+    /// Where other members were before the start; empty if nothing is known.
     func members() -> [SocketEndpoint] {
         guard let bytes = try? TextFile.bytes(path: membersPath, bytesMax: Self.bytesMax),
             let document = try? JSONValue(parsing: bytes)

@@ -23,8 +23,8 @@ struct GossipPlan {
     let isOfSwarm: Bool
     /// Whether the node was in this swarm before the daemon's start.
     private(set) var isReturning = false
-    /// Where the swarm's nodes were then; they may be gone.
-    private(set) var earlierMembers: [SeedAddress] = []
+    /// Where the members were before the daemon's start; they may be gone.
+    var earlierMembers: [SeedAddress] = []
     /// One sentence each.
     var warnings: [Complaint] = []
     private(set) var passing = StartProblems()

@@ -5,7 +5,6 @@ import GossipWire
 import HTTPAPI
 import JSONWire
 import LinuxSystem
-import Waiting
 
 /// Answers the API's requests about the gossip cluster.
 extension GossipService {
@@ -30,42 +29,7 @@ extension GossipService {
             let listings = isAll ? runs : MemberRuns.latest(of: runs)
             return .json(.array(listings.map { $0.json }), index: index)
         case .forget(let name): return try await forget(name)
-        case .join(let addresses):
-            if addresses == [.address(endpoint)] {
-                return .failure(400, "\(endpoint) is this node; specify another member")
-            }
-            if let unknown = await firstUnknown(of: addresses) {
-                return .failure(
-                    400,
-                    "\(unknown) is neither an IP address nor a known host; specify a host "
-                        + "that resolves, or an address"
-                )
-            }
-            let joined: SeedAddress
-            switch await join(addresses) {
-            case .joined(let address): joined = address
-            case .silent:
-                let list = addresses.map { "\($0)" }.joined(separator: ", ")
-                return .failure(
-                    503,
-                    "no answer from \(list); retrying until one answers; check that a "
-                        + "node runs there, with the same keys, and that port 7946 is open for TCP and UDP"
-                )
-            case .refused:
-                return .failure(
-                    409,
-                    "this node is already trying \(Membership.seedsMax) addresses, which is the limit; "
-                        + "leave, or restart the daemon, to forget them"
-                )
-            }
-            let count = try await members().filter { $0.state == .alive }.count
-            return .json(
-                ["joined": .string("\(joined)"), "members": .integer(count)],
-                index: index
-            )
-        case .leave:
-            try await leave()
-            return .done
+        case .join, .leave: preconditionFailure("GossipControl answers these")
         case .keys:
             let keys = try await GossipNode.answer { self.node.keys(nil, $0) }
             return .json(.array(keys.map { KeyListing($0).json }), index: index)
@@ -86,19 +50,6 @@ extension GossipService {
             try await keys.remove(fingerprint)
             return .done
         }
-    }
-
-    /// The first host name that does not resolve now: probably a typing error.
-    private func firstUnknown(of seeds: [SeedAddress]) async -> String? {
-        let isV4Only = !node.endpoint.address.isV6
-        for seed in seeds {
-            guard case .host(let name, _) = seed else { continue }
-            let outcome = Watched<Bool?>(nil)
-            HostNames.resolve(name, isV4Only: isV4Only) { outcome.publish(!$0.isEmpty) }
-            // A cancellation ends the stream, so a stopping daemon does not wait for DNS.
-            if await outcome.values().first(where: { $0 != nil }) == false { return name }
-        }
-        return nil
     }
 
     private static func response(_ error: GossipNodeError) -> APIResponse {
@@ -122,7 +73,7 @@ extension GossipService {
 
     // MARK: Members
 
-    private func members() async throws -> [MemberReport] {
+    func members() async throws -> [MemberReport] {
         try await GossipNode.answer { self.node.members($0) }
     }
 

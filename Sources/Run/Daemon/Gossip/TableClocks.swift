@@ -35,7 +35,7 @@ extension TableTimes {
     }
 }
 
-/// Saves the tables' clocks, and in a swarm where some of the members are.
+/// Saves the tables' clocks, and in a swarm or after `waggle join` where some of the members are.
 actor TableClocks {
     /// The maximum number of addresses, by which the next start finds the others again.
     private static let membersMax = 8
@@ -64,7 +64,7 @@ actor TableClocks {
         guard let counts = try? await GossipNode.answer({ self.node.counts($0) }),
             let tables = counts.tables
         else { return }
-        if isOfSwarm { await keepMembers(alive: counts.alive) }
+        if isOfSwarm || files.hasJoined { await keepMembers(alive: counts.alive) }
         let times = TableTimes(tables, isFinal: isFinal)
         if times == kept || kept?.isFinal == true { return }
         do throws(SystemError) {

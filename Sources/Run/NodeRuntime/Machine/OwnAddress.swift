@@ -72,6 +72,19 @@ package enum OwnAddress {
         )
     }
 
+    /// Whether an interface of this machine has the address.
+    package static func isOwn(_ address: IPAddress) -> Bool {
+        (try? NetworkInterfaces.addresses())?.contains { $0.address == address } ?? false
+    }
+
+    /// The address from which this machine reaches the first of these peers that has a route; never loopback.
+    package static func source(toward peers: [SocketEndpoint]) -> IPAddress? {
+        peers.map(\.address).first(where: isOwn)
+            ?? peers.lazy.compactMap { Sockets.source(toward: $0) }.first { !$0.isLoopback }.map {
+                lasting(for: $0)
+            }
+    }
+
     /// The same within the family of the address that the node has had.
     static func find(like old: IPAddress?, toward managers: [SocketEndpoint]) -> IPAddress? {
         let isV6 = old?.isV6 == true
