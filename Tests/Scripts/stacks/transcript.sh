@@ -25,7 +25,7 @@ type_page() {
             next=("${BASH_REMATCH[@]:1}")
             [ "${#words[@]}" -eq 0 ] || step "${words[@]}"
             words=("${next[@]}") count=$((count + 1))
-        elif [[ ${words[1]} == *"<< 'END'"* && ${words[1]} != *$'\nEND' ]]; then
+        elif [[ ${words[1]} == *\\ || ${words[1]} == *"<< 'END'"* && ${words[1]} != *$'\nEND' ]]; then
             words[1]+=$'\n'$line
         else
             words+=("$line")
