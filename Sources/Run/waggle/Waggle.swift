@@ -7,7 +7,7 @@ import OpenSSL
 package struct Waggle: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "waggle",
-        abstract: "Run a Docker swarm, and manage it with the docker command.",
+        abstract: "DNS and service discovery for containers, and a swarm for the docker command.",
         discussion: """
             Run 'waggle setup' once, or export DOCKER_HOST=unix:///run/waggle/waggle.sock. Then:
 

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # The README's first example works as it is printed, and its figures are those of performance.md.
-declare root work
+declare root waggle work
 cd "$work" || exit
 # shellcheck source=../../transcript.sh
 source "$root/Tests/Scripts/stacks/transcript.sh"
@@ -14,6 +14,12 @@ docker tag nginx nicolaka/netshoot
 step() { check "${2%%$'\n'*}" shows "$@"; }
 type_page < <(sed -n '/^    \$ cat/,/^$/{s/^    \$/    node1$/; p}' "$root/README.md")
 check "the app answers" get 192.0.2.1:8080/hostname
+
+check "the demo runs" env "WAGGLE_BIN=$waggle" WAGGLE_DEMO_ONCE=1 "$root/fixtures/demo/run"
+shown=$(tr -s ' \n' ' ' < "$work/output")
+while read -r query && read -r answer; do
+    check "it shows $query" grep -F "$query $answer " <<< "$shown"
+done < <(sed -n '/^    \$ dig/,/^$/p' "$root/README.md")
 
 mapfile -t figures < <(sed -n '/^## Figures/,/^$/p' "$root/README.md" | tail -n +4 | grep .)
 check "the README has figures" test "${#figures[@]}" -gt 2
