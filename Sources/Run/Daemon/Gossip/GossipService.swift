@@ -203,6 +203,8 @@ final class GossipService: Sendable {
         switch event.event {
         case .joined(let node):
             logger.info("member joined", metadata: about(node))
+            // The first node of a cluster knows no other way back to its members.
+            if !isOfSwarm, state.withLock({ $0.metas.count }) == 1 { save() }
         case .died(let node):
             logger.warning("member died", metadata: about(node))
             state.withLock { _ = $0.withoutDatagrams.remove(node) }
