@@ -125,7 +125,9 @@ struct ControlState: ~Copyable {
     }
 
     private mutating func show(_ effect: Effect) {
-        if effect.openedSandboxes.contains(where: \.place.isExposed) { review(.machine) }
+        if effect.openedSandboxes.contains(where: \.place.isExposed) {
+            ContainerReview.review(.machine, &self)
+        }
         publish(effect)
         tell(.applied(effect))
         let now = Clock.now()
@@ -179,7 +181,7 @@ struct ControlState: ~Copyable {
             throw .system("sandbox \(request.name): \(error); specify the id of a running process")
         }
         try check(.addSandbox(sandbox))
-        if sandbox.owner == nil { try useOverlays(among: sandbox.networks) }
+        if sandbox.owner == nil { try HandmadeOverlays.useOverlays(among: sandbox.networks, &self) }
         keeper.handle(.add(sandbox), at: Clock.now())
         if let problem = runKeeper() {
             let subject = problem.kind == .file ? "" : "sandbox \(request.name): "
@@ -211,7 +213,7 @@ struct ControlState: ~Copyable {
                 endpoints.append(
                     try RequestMapping.endpoint(
                         request,
-                        id: Self.freshID(),
+                        id: RequestMapping.freshID(),
                         origin: .command,
                         startTime: nil,
                         at: now
@@ -236,9 +238,9 @@ struct ControlState: ~Copyable {
                 renewals.append(.renewEndpoint(known.id, until: until))
             }
         }
-        markContainers(among: &new)
+        ContainerReview.markContainers(among: &new, self)
         try check(.addEndpoints(new))
-        try placeOnOverlays(&new)
+        try HandmadeOverlays.placeOnOverlays(&new, &self)
         try save([.addEndpoints(new)] + renewals)
         return ids
     }
@@ -259,11 +261,6 @@ struct ControlState: ~Copyable {
         }
         let until = Clock.now().advanced(milliseconds: UInt64(seconds) * 1000)
         try commit(.renewEndpoint(id, until: until))
-    }
-
-    static func freshID() -> String {
-        let digits = String(KernelRandom.uint64() >> 16, radix: 16)
-        return String(repeating: "0", count: 12 - digits.count) + digits
     }
 
     // MARK: Time
@@ -291,16 +288,18 @@ struct ControlState: ~Copyable {
         runKeeper()
         if let due = host.upstreams.due, due <= now { rereadHostUpstreams() }
         if let due = upkeep.awaited.nextWake, due <= now { lookForAddresses(at: now) }
-        for subject in upkeep.reviews.takeDue(of: registry, at: now) { review(subject) }
+        for subject in upkeep.reviews.takeDue(of: registry, at: now) {
+            ContainerReview.review(subject, &self)
+        }
         upkeep.checks.wake(at: now)
-        runChecks()
+        CheckRunner.runChecks(&self)
         wakeGossip(at: now)
     }
 
     /// Takes the events of descriptors, by their tokens.
     mutating func take(_ tokens: [UInt64]) {
         let events = ContainerWatch.events(of: tokens)
-        takeProbes(events.others)
+        CheckRunner.takeProbes(events.others, &self)
         if !events.endedProcesses.isEmpty {
             keeper.handle(.ended(events.endedProcesses), at: Clock.now())
             runKeeper()

@@ -12,7 +12,7 @@ extension ControlState {
         guard requests.contains(where: \.findsAddress) else { return try add(requests) }
         var named = requests
         for index in named.indices where named[index].id == nil {
-            named[index].id = Self.freshID()
+            named[index].id = RequestMapping.freshID()
         }
         let late = named.filter(\.findsAddress)
         for request in late {

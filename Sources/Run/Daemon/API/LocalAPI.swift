@@ -185,7 +185,7 @@ extension ControlState {
             return .done
         case .attachNetwork(let attach):
             if registry.networks[RequestMapping.name(attach.name)] == nil {
-                try useOverlays(among: [RequestMapping.name(attach.name)])
+                try HandmadeOverlays.useOverlays(among: [RequestMapping.name(attach.name)], &self)
             }
             try commit(RequestMapping.change(attach, origin: .command))
             return .done

@@ -6,6 +6,11 @@ import Names
 
 /// Converts requests of the API and the configuration file to values of Core, and back.
 enum RequestMapping {
+    static func freshID() -> String {
+        let digits = String(KernelRandom.uint64() >> 16, radix: 16)
+        return String(repeating: "0", count: 12 - digits.count) + digits
+    }
+
     /// Throws: `SystemError` if a process in the request cannot be inspected.
     static func sandbox(
         _ request: SandboxRequest,

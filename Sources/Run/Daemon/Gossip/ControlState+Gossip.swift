@@ -13,7 +13,7 @@ extension ControlState {
         gossip.plane = .serving
         gossip.service = service
         gossip.problems = service.problems
-        if service.isOfSwarm { restoreOverlays() }
+        if service.isOfSwarm { HandmadeOverlays.restoreOverlays(&self) }
         if let run = service.run { tell(.began(run)) }
         // Events that came before this are reported only once they are taken.
         followGossip()

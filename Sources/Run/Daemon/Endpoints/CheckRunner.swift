@@ -5,45 +5,47 @@ import Logging
 import Names
 
 /// Carries out the outputs of `CheckSchedule`.
-extension ControlState {
+enum CheckRunner {
     /// Starts and ends probes, and publishes the results that have changed.
-    mutating func runChecks() {
+    static func runChecks(_ state: inout ControlState) {
         lazy var descriptorMax = DescriptorShares(limit: Host.descriptorsMax).clientMax
         var changes: [Change] = []
-        while let output = upkeep.checks.next() {
+        while let output = state.upkeep.checks.next() {
             switch output {
             case .probe(let id, let server, let check):
-                let outcome = host.probes.start(
+                let outcome = state.host.probes.start(
                     id,
                     server,
                     check,
                     descriptorMax: descriptorMax,
-                    host.watch.poller
+                    state.host.watch.poller
                 )
-                if let outcome { upkeep.checks.finish(id, outcome) }
-            case .cancel(let id): host.probes.cancel(id, host.watch.poller)
+                if let outcome { state.upkeep.checks.finish(id, outcome) }
+            case .cancel(let id): state.host.probes.cancel(id, state.host.watch.poller)
             case .result(let id, let result):
                 changes.append(.setHealth(id, result))
-                if result.isFailing == registry.endpoints[id]?.health?.isFailing ?? false {
+                if result.isFailing == state.registry.endpoints[id]?.health?.isFailing ?? false {
                     continue
                 }
-                logger.info(
+                state.logger.info(
                     "an endpoint \(result.isFailing ? "fails" : "passes") its check",
                     metadata: ["id": "\(id)", "result": "\(result.output)"]
                 )
             }
         }
-        if !changes.isEmpty { follow(registry.apply(checked: changes, at: Clock.now())) }
+        if !changes.isEmpty {
+            state.follow(state.registry.apply(checked: changes, at: Clock.now()))
+        }
     }
 
     /// Takes the events of probes among the poller's tokens.
-    mutating func takeProbes(_ tokens: [UInt64]) {
+    static func takeProbes(_ tokens: [UInt64], _ state: inout ControlState) {
         for token in tokens {
-            if let (id, outcome) = host.probes.take(token, host.watch.poller) {
-                upkeep.checks.finish(id, outcome)
+            if let (id, outcome) = state.host.probes.take(token, state.host.watch.poller) {
+                state.upkeep.checks.finish(id, outcome)
             }
         }
         // Before the next command, which may replace an endpoint that has a new result.
-        runChecks()
+        runChecks(&state)
     }
 }
