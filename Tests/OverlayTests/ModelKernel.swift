@@ -175,6 +175,26 @@ struct ModelKernel: Equatable {
                 router: router,
                 interface: interface
             )
+        case .addHostRoute(let address, let interface),
+            .setNeighbour(let address, _, let interface):
+            try check(
+                spaces[place]?.devices[interface]?.shown.isUp == true,
+                "\(interface) is not enabled"
+            )
+            spaces[place]?.routes.insert(
+                Route(
+                    destination: CIDR(around: .v4(address), prefixBits: 32),
+                    router: address,
+                    interface: interface
+                )
+            )
+        case .addStaticRow(let hardware, let port):
+            let device = spaces[place]?.devices[port]
+            let peer = device?.peer.flatMap { spaces[$0.place]?.devices[$0.name] }
+            try check(
+                device?.shown.bridge != nil && peer?.hardware == hardware,
+                "\(hardware) is not behind \(port)"
+            )
         case .addAnswerRule(let rule): spaces[place]?.answerRules.insert(rule)
         case .join(let port, let bridge):
             try check(

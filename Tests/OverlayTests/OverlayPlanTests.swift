@@ -44,7 +44,7 @@ struct OverlayPlanTests {
                 space.filter = nil
             }
             space.settings = space.settings.filter { !$0.key.hasSuffix("rp_filter") }
-            if space.filter?.role ?? .container() == .container() {
+            if [nil, .container(), .task(nil, nil)].contains(space.filter?.role) {
                 // Ways to the mesh that no packet takes any more.
                 space.answerRoute = nil
                 space.answerRules = []
@@ -66,10 +66,11 @@ struct OverlayPlanTests {
 
     @Test(
         "any sequence of tables, interrupted anywhere, ends as if the last one was built at once",
-        arguments: Seeds.of(0..<48)
+        arguments: Seeds.of(0..<48),
+        [false, true]
     )
-    func convergence(seed: Int) throws {
-        var world = World(generator: SeededGenerator(seed: UInt64(seed)))
+    func convergence(seed: Int, hasRouters: Bool) throws {
+        var world = World(generator: SeededGenerator(seed: UInt64(seed)), hasRouters: hasRouters)
         let listing =
             "-N DOCKER\n-A FORWARD -j DOCKER-USER\n-A DOCKER-USER -s 192.0.2.1 -j DROP\n"
             + "-A DOCKER-USER -j RETURN\n"

@@ -34,6 +34,8 @@ extension OverlayPlanTests {
         ]
 
         var generator: SeededGenerator
+        /// Whether some containers have a router, each time anew.
+        var hasRouters = false
         /// How often each container was started; every time in another namespace.
         var starts = [Int](repeating: 0, count: 6)
 
@@ -145,6 +147,13 @@ extension OverlayPlanTests {
             if generator.below(4) > 0 { tables.peers = peers() }
             if generator.below(4) > 0 { tables.services = services() }
             try publish(&tables)
+            guard hasRouters else { return tables }
+            tables.networks[0].isIngress = true
+            for index in tables.containers.indices
+            where tables.containers[index].id != .mesh && generator.below(3) > 0 {
+                tables.containers[index].kind = .own
+            }
+            tables.addRouters { NamespacePath("/run/netns/\($0)").map { ($0, 1) } }
             return tables
         }
     }

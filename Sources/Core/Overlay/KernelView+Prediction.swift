@@ -31,7 +31,8 @@ extension KernelView {
                 devices[name]?.addresses = (addresses + [address]).sorted()
             }
         case .raise(let name): change(place) { $0[name]?.isUp = true }
-        case .addRoute, .reflect, .stopLearning, .setAnswerRoute, .addAnswerRule,
+        case .addRoute, .addHostRoute, .setNeighbour, .addStaticRow, .reflect, .stopLearning,
+            .setAnswerRoute, .addAnswerRule,
             .setWireGuard, .addDefaultRoute, .wait, .ipv6:
             break
         case .join(let port, let bridge):

@@ -165,8 +165,10 @@ package struct NetworkDevice: Hashable, Sendable {
 package struct LegMark: Hashable, Sendable, CustomStringConvertible {
     /// Follows the mark once the interface has IPv6 too.
     static let ipv6Suffix = " ipv6"
+    /// Release 0.2.0 cannot read a mark with this, and so connects the task again in its own way.
+    private static let routedSuffix = " routed"
 
-    package let container: OverlayID
+    package internal(set) var container: OverlayID
     /// The interface's name in the container.
     package let interface: String
     package let address: InterfaceIP
@@ -175,6 +177,8 @@ package struct LegMark: Hashable, Sendable, CustomStringConvertible {
     ///
     /// While the kernel removes a namespace, a new one may have its path, but not its number.
     package let namespace: UInt64
+    /// Whether the interface is between a task and its router.
+    var isRouted = false
 
     init(
         container: OverlayID,
@@ -192,7 +196,9 @@ package struct LegMark: Hashable, Sendable, CustomStringConvertible {
 
     package init?(_ text: String) {
         let fields = text.split(separator: " ", omittingEmptySubsequences: false)
-        guard fields.count == (text.hasSuffix(Self.ipv6Suffix) ? 6 : 5),
+        guard
+            fields.count
+                == (text.hasSuffix(Self.ipv6Suffix) || text.hasSuffix(Self.routedSuffix) ? 6 : 5),
             let container = OverlayID(String(fields[0])),
             let address = InterfaceIP(fields[2]), let hardware = HardwareAddress(String(fields[3])),
             fields[4].hasPrefix("net:["), fields[4].hasSuffix("]"),
@@ -205,10 +211,12 @@ package struct LegMark: Hashable, Sendable, CustomStringConvertible {
             hardware: hardware,
             namespace: namespace
         )
+        isRouted = text.hasSuffix(Self.routedSuffix)
     }
 
     package var description: String {
         "\(container) \(interface) \(address) \(hardware) net:[\(namespace)]"
+            + (isRouted ? Self.routedSuffix : "")
     }
 }
 

@@ -9,13 +9,15 @@ struct OverlayLayout {
         let place: OverlayPlace
         let port: String
         let bridge: String
-        let mark: LegMark
+        var mark: LegMark
         /// The number in the name of its interface.
         let number: Int
         let mtu: Int
         /// Whether the port exchanges no packets with other containers.
         let isIsolated: Bool
-        let routes: [Route]
+        var routes: [Route]
+        /// It is made again whenever one of these is.
+        var prerequisites: [Leg] = []
     }
 
     struct Route: Hashable {
@@ -27,6 +29,7 @@ struct OverlayLayout {
     /// The bridge in the namespace of each network.
     static let networkBridge = "br0"
     static let networkPort = "veth"
+    static let routerPort = "rout"
     static let gatewayPort = "waggle-"
 
     /// Networks with a container of this node, in ascending order.
@@ -64,7 +67,7 @@ struct OverlayLayout {
                 for leg in legs { ports[PortKey(place: leg.place, port: leg.port)] = leg }
                 containers.append((container, legs))
             } catch {
-                problems.append(OverlayProblem(.container(container.id), "\(error)"))
+                problems.append(OverlayProblem(container.subject, "\(error)"))
             }
             known.insert(container.id)
         }
@@ -93,7 +96,7 @@ struct OverlayLayout {
             let own = network.gateways.first { $0.subnet == leg.address.subnet }
             guard let own else { throw .foreignAddress(leg.address, leg.network) }
             let others = network.gateways.filter { $0 != own }
-            let planned = Leg(
+            var planned = Leg(
                 place: .network(network.id),
                 port: Self.port(Self.networkPort, leg.address.address),
                 bridge: Self.networkBridge,
@@ -114,18 +117,68 @@ struct OverlayLayout {
                 || self.leg(planned.port, in: planned.place) != nil
                 || legs.contains { $0.place == planned.place && $0.port == planned.port }
             if isTaken { throw .addressTaken(leg.address) }
+            if case .routed(let router) = container.kind, router.leg == leg {
+                planned.mark.isRouted = true
+                planned.routes = [Route(destination: nil, router: router.gateway)]
+            }
             legs.append(planned)
+        }
+        var link: [Leg] = []
+        switch container.kind {
+        case .routed: return legs
+        case .router(let router):
+            link = try self.link(router, container)
+            legs.append(link[1])
+        case .plain, .own, .foreign: break
         }
         // A published port does not open an internal network.
         let own = container.legs.compactMap { byID[$0.network] }.filter { !$0.isIngress }
         let leavesNode = own.isEmpty || own.contains { !$0.isInternal }
         if let gateway, leavesNode, container.engineNetworks != .routed {
             guard let address = egress?.take(for: container) else { throw .noEgressAddress }
-            let planned = gatewayLeg(of: container, address, gateway)
+            var planned = gatewayLeg(of: container, address, gateway)
+            // Its mark also says whether both ends of the link have IPv6.
+            planned.prerequisites = link
             if leg(planned.port, in: .node) != nil { throw .addressTaken(address) }
             legs.append(planned)
         }
         return legs
+    }
+
+    /// The task's leg to its router, and the router's leg to the task.
+    private func link(
+        _ router: TaskRouter,
+        _ container: AttachedContainer
+    ) throws(OverlayFault) -> [Leg] {
+        let address = router.leg.address
+        guard
+            let own = leg(
+                Self.port(Self.networkPort, address.address),
+                in: .network(router.leg.network)
+            ), own.mark.container == container.id.routedTask
+        else { throw .addressTaken(address) }
+        var mark = LegMark(
+            container: container.id,
+            interface: TaskRouter.inner,
+            address: address,
+            hardware: router.hardware,
+            namespace: container.namespaceNumber
+        )
+        mark.isRouted = true
+        let port = Self.port(Self.routerPort, address.address)
+        return [
+            own,
+            Leg(
+                place: own.place,
+                port: port,
+                bridge: own.bridge,
+                mark: mark,
+                number: 0,
+                mtu: own.mtu,
+                isIsolated: false,
+                routes: []
+            ),
+        ]
     }
 
     /// The leg on the gateway bridge.
@@ -162,7 +215,8 @@ struct OverlayLayout {
 
     /// Whether a device has a name that ports of legs have in this place.
     static func isPort(_ name: String, in place: OverlayPlace) -> Bool {
-        let prefix = place == .node ? gatewayPort : networkPort
+        let prefix =
+            place == .node ? gatewayPort : name.hasPrefix(routerPort) ? routerPort : networkPort
         return name.hasPrefix(prefix) && name.utf8.count == prefix.utf8.count + 8
             && name.utf8.suffix(8).allSatisfy {
                 (48...57).contains($0) || (97...102).contains($0 | 32)

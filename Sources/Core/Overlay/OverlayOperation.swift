@@ -51,6 +51,12 @@ package enum OverlayAction: Hashable, Sendable {
     case raise(String)
     /// Adds a route; nil is the default route.
     case addRoute(CIDR?, by: IPv4Address)
+    /// Adds a route to one address on an interface's link.
+    case addHostRoute(IPv4Address, interface: String)
+    /// Sets a permanent neighbour entry.
+    case setNeighbour(IPv4Address, HardwareAddress, interface: String)
+    /// Tells a bridge for good which port has a hardware address.
+    case addStaticRow(HardwareAddress, port: String)
     /// Sets the router of answers that a rule picks, whatever the other routes say.
     case setAnswerRoute(by: IPv4Address, interface: String)
     /// Adds the rule, unless it is there.
@@ -141,6 +147,9 @@ package struct KernelSetting: Hashable, Sendable {
         KernelSetting("ipv4/conf/default/rp_filter", "0"),
         KernelSetting("ipv6/conf/default/disable_ipv6", "1", isOptional: true),
     ]
+
+    /// Settings of a `TaskRouter`, which answers ARP for no address on its task's network.
+    static let router = mesh + [KernelSetting("ipv4/conf/default/arp_ignore", "1")]
 
     /// Settings of a network's namespace.
     ///

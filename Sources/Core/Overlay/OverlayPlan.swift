@@ -93,6 +93,7 @@ package struct OverlayPlan: Sendable {
         for id in view.brokenNamespaces.sorted() { operations.append(.node(.removeNamespace(id))) }
         var used = Set(layout.networks.map(\.id))
         if tables.mesh != nil { used.insert(.mesh) }
+        used.formUnion(tables.containers.map(\.id).filter { $0.routedTask != nil })
         if layout.networks.contains(where: \.isEncrypted) { used.insert(.wireGuard) }
         for (id, devices) in view.networks.sorted(by: { $0.key < $1.key }) {
             operations += leftovers(in: .network(id), devices)
@@ -129,7 +130,7 @@ package struct OverlayPlan: Sendable {
     private func isKept(_ leg: OverlayLayout.Leg) -> Bool {
         guard let shown = view.device(leg.port, in: leg.place) else { return false }
         return shown.kind == .port && shown.legMark == leg.mark && shown.mtu == leg.mtu
-            && (leg.isIsolated || !shown.isIsolated)
+            && (leg.isIsolated || !shown.isIsolated) && leg.prerequisites.allSatisfy(isKept)
     }
 
     // MARK: Bridges
@@ -191,10 +192,16 @@ package struct OverlayPlan: Sendable {
     private mutating func planIPv6() {
         guard let outbound = OutboundIPv6(view, tables.gateway) else { return }
         add(.outboundIPv6, outbound.onNode(hasNewBridge: rebuilt.contains(.node)))
-        for (container, legs) in layout.containers where !container.hasEnded {
+        for (index, (container, legs)) in layout.containers.enumerated() where !container.hasEnded {
             guard let leg = legs.last, leg.place == .node else { continue }
+            // A router follows its task.
+            let task =
+                leg.prerequisites.isEmpty ? container : layout.containers[index - 1].container
             let mark = isKept(leg) && hasJoined(leg) ? view.node[leg.port]?.mark : nil
-            add(.outboundIPv6, outbound.inside(container, leg, mark: mark ?? ""))
+            add(
+                .outboundIPv6,
+                outbound.inside(container, leg, mark: mark ?? "", task: task.namespace)
+            )
         }
     }
 
@@ -297,7 +304,8 @@ package struct OverlayPlan: Sendable {
     private mutating func plan(_ container: AttachedContainer, _ legs: [OverlayLayout.Leg]) {
         let missing = legs.filter { !isKept($0) }
         var actions: [OverlayAction] = []
-        let settings = container.id == .mesh ? KernelSetting.mesh : KernelSetting.container
+        var settings = container.id == .mesh ? KernelSetting.mesh : KernelSetting.container
+        if case .router = container.kind { settings = KernelSetting.router }
         if !missing.isEmpty {
             actions += settings.filter { !container.sysctls.contains(where: $0.isNamed) }
                 .map { .set($0) }
@@ -319,8 +327,7 @@ package struct OverlayPlan: Sendable {
             }
             actions += container.interfaceSettings.filter { $0.interface == leg.mark.interface }
                 .map { .set($0) }
-            actions.append(.addAddress(leg.mark.address, interface: leg.mark.interface))
-            actions.append(.raise(leg.mark.interface))
+            actions += enabling(leg.mark, of: container.kind)
             actions += leg.routes.map { .addRoute($0.destination, by: $0.router) }
         }
         actions += tables.filtering(container, hasNewLegs: !missing.isEmpty, view)
@@ -332,10 +339,31 @@ package struct OverlayPlan: Sendable {
             if leg.place == .node {
                 joining.append(leg.isIsolated ? .isolate(port: leg.port) : .reflect(port: leg.port))
             }
+            // No ARP teaches the bridge these addresses, and it would send their frames to all ports.
+            if leg.mark.isRouted {
+                joining.append(.addStaticRow(leg.mark.hardware, port: leg.port))
+            }
             joining.append(.finish(leg.port, mark: leg.mark.description))
             operations += joining.map { OverlayOperation(place: leg.place, action: $0) }
         }
-        add(.container(container.id), operations)
+        add(container.subject, operations)
+    }
+
+    /// Gives a new interface its address, and what its routes need.
+    private func enabling(_ mark: LegMark, of kind: ContainerKind) -> [OverlayAction] {
+        let name = mark.interface
+        let usual: [OverlayAction] = [.addAddress(mark.address, interface: name), .raise(name)]
+        switch kind {
+        case .routed(let router) where mark.isRouted:
+            return usual + [.setNeighbour(router.gateway, router.hardware, interface: name)]
+        case .router(let router) where mark.isRouted:
+            let task = router.leg.address.address
+            return [
+                .raise(name), .addHostRoute(task, interface: name),
+                .setNeighbour(task, router.leg.hardware, interface: name),
+            ]
+        default: return usual
+        }
     }
 
     private var hasPortsOfLeftovers: Bool {

@@ -47,9 +47,13 @@ extension KernelView {
         guard let devices = networks[network] else { return nil }
         let bridge = devices[OverlayLayout.networkBridge]
         let ways = node.sorted { $0.key < $1.key }.compactMap { LegMark($0.value.mark) }
-        let egress = Dictionary(ways.map { ($0.container, $0.address) }) { first, _ in first }
+        let egress = Dictionary(ways.map { ($0.container.routedTask ?? $0.container, $0.address) })
+        { first, _ in first }
         let legs = devices.compactMap { name, device -> OverlayReport.Leg? in
-            guard let mark = LegMark(device.mark) else { return nil }
+            guard var mark = LegMark(device.mark), !name.hasPrefix(OverlayLayout.routerPort) else {
+                return nil
+            }
+            mark.container = mark.container.routedTask ?? mark.container
             return OverlayReport.Leg(
                 mark: mark,
                 port: name,

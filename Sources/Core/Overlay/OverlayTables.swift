@@ -197,11 +197,11 @@ package struct AttachedContainer: Hashable, Sendable {
     /// name server would wait for many seconds.
     package static let lingerMilliseconds = 3_000
 
-    package let id: OverlayID
+    package private(set) var id: OverlayID
     package var namespace: NamespacePath
     /// The namespace's number, which the data plane looks up before each plan.
     package var namespaceNumber: UInt64
-    package let legs: [ContainerLeg]
+    package private(set) var legs: [ContainerLeg]
     /// The number in the name of each leg's interface, and last that of the one on the gateway bridge.
     private(set) var numbers: [Int]
     package var engineNetworks = EngineNetworks.absent
@@ -221,10 +221,16 @@ package struct AttachedContainer: Hashable, Sendable {
     package var interfaceSettings: [KernelSetting] = []
     /// Whether nothing runs in the container any more.
     package var hasEnded = false
+    package var kind = ContainerKind.plain
+
     /// Whether another program connects the container to its networks.
-    ///
-    /// It only gets the packet filter that balances its connections.
-    package var isForeign = false
+    package var isForeign: Bool {
+        get { kind == .foreign }
+        set { kind = newValue ? .foreign : .plain }
+    }
+
+    /// What its problems are about; those of a router are its task's.
+    var subject: OverlaySubject { .container(id.routedTask ?? id) }
 
     package init(
         id: OverlayID,
@@ -268,6 +274,7 @@ package struct AttachedContainer: Hashable, Sendable {
     /// Keeps the names of the interfaces that the container had before a change of its networks.
     package mutating func keepInterfaces(of old: AttachedContainer) {
         if old.hasEnded { return }
+        if kind == .own { kind = old.kind }
         let addresses: [InterfaceIP?] = old.legs.map(\.address) + [nil]
         keep(numbers: Dictionary(zip(addresses, old.numbers)) { first, _ in first })
     }
@@ -287,7 +294,41 @@ package struct AttachedContainer: Hashable, Sendable {
         }
         // Unordered: a minimum has no order.
         known[nil] = view.node.values.compactMap(number).min()
+        // An earlier version has connected it without a router.
+        if kind == .own, known[nil] != nil { kind = .plain }
         keep(numbers: known)
+    }
+
+    /// The task with its own networks, and its router with the mesh and the published ports.
+    func split(
+        _ link: TaskRouter,
+        as id: OverlayID,
+        in path: NamespacePath,
+        number: UInt64,
+        isIngress: (OverlayID) -> Bool
+    ) -> [AttachedContainer] {
+        var router = self
+        router.id = id
+        router.kind = .router(link)
+        router.namespace = path
+        router.namespaceNumber = number
+        router.legs =
+            legs.first { isIngress($0.network) }.map {
+                [ContainerLeg(network: $0.network, address: $0.address)]
+            } ?? []
+        router.numbers = router.legs.isEmpty ? [2] : [1, 2]
+        router.sysctls = sysctls.filter { $0.hasSuffix("disable_ipv6") }
+        router.interfaceSettings = []
+
+        var task = self
+        let own = legs.indices.filter { !isIngress(legs[$0].network) }
+        task.kind = .routed(link)
+        task.legs = own.map { legs[$0] }
+        task.numbers = (own + [legs.count]).map { numbers[$0] }
+        task.egress = nil
+        task.hostPorts = [:]
+        task.meshPorts = [:]
+        return [task, router]
     }
 }
 

@@ -71,6 +71,9 @@ package struct HardwareAddress: Hashable, Comparable, Sendable, CustomStringConv
         value = 0x0242 << 32 | UInt64(address.value)
     }
 
+    /// `02:43` and the four bytes of the task's address.
+    init(ofRouterFor task: IPv4Address) { value = 0x0243 << 32 | UInt64(task.value) }
+
     /// Parses six pairs of hexadecimal digits with colons between them.
     package init?(_ text: String) {
         let pairs = text.split(separator: ":", omittingEmptySubsequences: false)

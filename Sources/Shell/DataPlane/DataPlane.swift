@@ -405,6 +405,7 @@ package final class DataPlane: Sendable {
     private func withMesh(_ tables: OverlayTables) -> OverlayTables {
         var tables = tables
         if let path = NamespacePath(settings.path(of: .network(.mesh))) { tables.addMesh(in: path) }
+        tables.addRouters { NamespacePath(settings.path(of: .network($0))).map { ($0, 0) } }
         return tables
     }
 

@@ -78,7 +78,8 @@ struct KernelReader: Sendable {
         let names = try? FileManager.default.contentsOfDirectory(atPath: DataPlaneSettings.folder)
         for id in (names ?? []).compactMap({ settings.network(named: $0) }) where only ?? id == id {
             do throws(Fault) {
-                view.networks[id] = try devices(in: .network(id))
+                // As for a container, the marks of its ports say all about a router.
+                view.networks[id] = id.routedTask == nil ? try devices(in: .network(id)) : [:]
             } catch {
                 guard case .namespace(let cause) = error, cause.isInvalid else { throw error }
                 view.brokenNamespaces.insert(id)

@@ -126,7 +126,8 @@ package struct OperationRunner: Sendable {
             if case .container(let path) = place { .filter(role, filters, path) } else { nil }
         case .addBridge, .addLeg, .addTunnel, .addAddress, .raise,
             .addRoute, .setAnswerRoute, .join, .isolate, .reflect, .stopLearning, .finish,
-            .addDefaultRoute, .remove, .addAnswerRule, .ipv6:
+            .addDefaultRoute, .remove, .addAnswerRule, .addHostRoute, .setNeighbour, .addStaticRow,
+            .ipv6:
             nil
         }
     }

@@ -41,6 +41,18 @@ extension OverlayAction {
             return .addAddress(.v6(address), prefixBits: bits, device: interface)
         case .ipv6(.addDefaultRoute(let interface, let router)):
             return .addIPv6DefaultRoute(device: interface, by: router)
+        case .addHostRoute(let address, let interface):
+            var route = DeviceChange.Route(to: CIDR(around: .v4(address), prefixBits: 32))
+            route.device = interface
+            return .addRoute(route)
+        case .setNeighbour(let address, let hardware, let interface):
+            return .setNeighbour(address, hardware: hardware.bytes, device: interface)
+        case .addStaticRow(let hardware, let port):
+            return .addStaticRow(hardware: hardware.bytes, port: port)
+        case .ipv6(.addHostRoute(let address, let interface)):
+            return .addIPv6HostRoute(address, device: interface)
+        case .ipv6(.addProxy(let address, let interface)):
+            return .addProxy(address, device: interface)
         case .ipv6(.filterBridge(let name)): return .filterIPv6(bridge: name)
         case .addAnswerRule(let rule): return .addRule(rule.routing)
         case .raise(let interface): return .raise(interface, alias: nil)

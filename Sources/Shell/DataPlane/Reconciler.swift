@@ -48,9 +48,18 @@ struct Reconciler: Sendable {
         }
         refused += holdPorts(&tables, memory)
         do throws(OverlayProblem) {
-            if tables.mesh != nil { try addMesh(to: &tables) }
-        } catch {
-            refused.append(error)
+            if tables.mesh != nil {
+                let (path, number) = try namespace(of: .mesh)
+                tables.addMesh(in: path, number: number)
+            }
+        } catch { refused.append(error) }
+        tables.addRouters { id in
+            // A later plan removes only the namespaces that its view has.
+            memory.view?.networks[id] = [:]
+            do throws(OverlayProblem) { return try namespace(of: id) } catch {
+                refused.append(error)
+                return nil
+            }
         }
         filters.keep(tables.containers)
         if let mesh = tables.mesh {
@@ -102,21 +111,26 @@ struct Reconciler: Sendable {
         return taken.sorted { $0.key < $1.key }.map { OverlayProblem(.port($0.key), $0.value) }
     }
 
-    /// Adds the mesh as a container; its namespace is made if it is missing.
-    private func addMesh(to tables: inout OverlayTables) throws(OverlayProblem) {
-        let path = settings.path(of: .network(.mesh))
-        if (try? inNamespace(path) {}) == nil {
-            let runner = OperationRunner(settings: settings)
-            // An interrupted attempt leaves a name behind that leads nowhere.
-            _ = runner.run([OverlayOperation(place: .node, action: .removeNamespace(.mesh))])
-            let addition = OverlayOperation(place: .node, action: .addNamespace(.mesh))
-            if let reason = runner.run([addition]) {
-                throw OverlayProblem(.container(.mesh), reason)
+    /// The namespace of the mesh or of a router, which is made if it is missing.
+    private func namespace(
+        of id: OverlayID
+    ) throws(OverlayProblem) -> (path: NamespacePath, number: UInt64) {
+        let path = settings.path(of: .network(id))
+        let subject = OverlaySubject.container(id.routedTask ?? id)
+        // All namespaces are in one file system; an interrupted attempt leaves a plain file behind.
+        if (try? FileIdentity(path: path).device)
+            != (try? FileIdentity(path: "/proc/self/ns/net").device)
+        {
+            let actions: [OverlayAction] = [.removeNamespace(id), .addNamespace(id)]
+            if let reason = OperationRunner(settings: settings, filters: filters).run(
+                actions.map { OverlayOperation(place: .node, action: $0) }
+            ) {
+                throw OverlayProblem(subject, reason)
             }
         }
         guard let namespace = NamespacePath(path), let number = try? FileIdentity(path: path).inode
-        else { throw OverlayProblem(.container(.mesh), "its network namespace \(path) is gone") }
-        tables.addMesh(in: namespace, number: number)
+        else { throw OverlayProblem(subject, "its network namespace \(path) is gone") }
+        return (namespace, number)
     }
 
     /// Throws: why the container cannot have legs, whatever the kernel shows of them.

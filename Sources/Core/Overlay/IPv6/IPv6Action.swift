@@ -4,6 +4,10 @@ package import Base
 package enum IPv6Action: Hashable, Sendable {
     case addAddress(IPv6Address, prefixBits: Int, interface: String)
     case addDefaultRoute(interface: String, by: IPv6Address?)
+    /// Adds a route to one address on an interface's link.
+    case addHostRoute(IPv6Address, interface: String)
+    /// Answers neighbours that look for an address which is behind another interface.
+    case addProxy(IPv6Address, interface: String)
     /// Lets the packets within a bridge pass the rules for forwarded ones, where those of IPv4 can.
     case filterBridge(String)
     case addForwardRule(ForwardRule, at: Int)

@@ -79,10 +79,13 @@ struct OutboundIPv6 {
     }
 
     /// `mark`: what the port of the container's leg on the gateway bridge has by then.
+    ///
+    /// `task`: for a router, the namespace of its task.
     func inside(
         _ container: AttachedContainer,
         _ leg: OverlayLayout.Leg,
-        mark: String
+        mark: String,
+        task: NamespacePath
     ) -> [OverlayOperation] {
         // The user has decided about IPv6 in this container.
         let isUsers = container.sysctls.contains { $0.hasSuffix("disable_ipv6") }
@@ -108,7 +111,47 @@ struct OutboundIPv6 {
             leg.port,
             mark: "\(leg.mark)\(prefix == nil ? "" : LegMark.ipv6Suffix)"
         )
+        var ofTask: [OverlayAction] = []
+        if case .router(let router) = container.kind {
+            (actions, ofTask) = routing(router, for: leg.mark.address, prefix)
+        }
         return actions.map { OverlayOperation(place: .container(container.namespace), action: $0) }
-            + [OverlayOperation(place: .node, action: end)]
+            + ofTask.map { OverlayOperation(place: .container(task), action: $0) } + [
+                OverlayOperation(place: .node, action: end)
+            ]
+    }
+
+    /// Gives a task the address that it would have on the gateway bridge, where its router stands in for it.
+    private func routing(
+        _ router: TaskRouter,
+        for egress: InterfaceIP,
+        _ prefix: IPv6Prefix?
+    ) -> (ofRouter: [OverlayAction], ofTask: [OverlayAction]) {
+        let inner = TaskRouter.inner
+        let outer = TaskRouter.outer
+        guard let gateway, let prefix else {
+            return (
+                [inner, outer].map(IPv6Action.disabling), [IPv6Action.disabling(router.interface)]
+            )
+        }
+        let task = prefix.address(of: egress)
+        // The router needs an address of its own to say that a packet is too large.
+        let own = IPv6Address(high: task.high, low: task.low | 1 << 32)
+        let nextHop = IPv6Address(high: 0xfe80 << 48, low: task.low)
+        let settings = [
+            KernelSetting.ipv6("forwarding", of: "all", "1"), .ipv6("proxy_ndp", of: "all", "1"),
+            KernelSetting("ipv6/neigh/\(outer)/proxy_delay", "0", isOptional: true),
+        ]
+        var actions =
+            settings.map(OverlayAction.set) + IPv6Action.enabling(outer, as: own, prefixBits: 64)
+        actions += IPv6Action.enabling(inner, as: nextHop, prefixBits: 64)
+        actions += [
+            .ipv6(.addDefaultRoute(interface: outer, by: prefix.address(of: gateway.address))),
+            .ipv6(.addHostRoute(task, interface: inner)), .ipv6(.addProxy(task, interface: outer)),
+        ]
+        let ofTask = IPv6Action.enabling(router.interface, as: task, prefixBits: 128)
+        return (
+            actions, ofTask + [.ipv6(.addDefaultRoute(interface: router.interface, by: nextHop))]
+        )
     }
 }

@@ -114,6 +114,8 @@ package struct Steering: Sendable {
         let before = current
         (current, settled) = (Dictionary(minimumCapacity: before.count), tables)
         for container in tables.containers where !container.hasEnded {
+            // A router balances nothing.
+            if case .router = container.kind { continue }
             let (path, all) = (container.namespace, container.legs.map(\.network))
             let known = all.map { services[$0] == nil ? nil : $0 }
             let parts = container.id == .mesh ? ofMesh : all.compactMap { differences[$0] }

@@ -13,6 +13,7 @@ final class ContainerFilter: Sendable {
         /// Nil before the first load and after the removal.
         var rules: (role: FilterRole, template: FilterTemplate)?
         var route: AnswerRoute?
+        var neighbour: RouterNeighbour?
         var balance = Balance()
         /// The numbers of backends that have a rule.
         var draws: Set<Int> = []
@@ -77,6 +78,7 @@ final class ContainerFilter: Sendable {
     func remove() {
         state.withLock { state in
             (state.rules, state.route) = (nil, nil)
+            state.neighbour = nil
             // Whoever else removed the table has done the same.
             _ = try? state.tables.socket.changeFilter { $0.deleteTable(maps.table) }
         }
@@ -85,13 +87,29 @@ final class ContainerFilter: Sendable {
     /// Whether another program has been there, or something has failed, so that `read` is due.
     func isOutdated() -> Bool {
         state.withLock { state in
+            if case .router? = state.rules?.role {
+                // It has no maps for `Steering`. After a failure, the next check finds the same.
+                if (try? state.tables.check()) == .lostRules {
+                    try? replace(&state, with: Balance())
+                }
+                return false
+            }
             if (try? state.tables.check()) != .nothing { state.isRead = false }
             return !state.isRead
         }
     }
 
     /// Fails while the interface is down or gone; its return is another event.
-    func keepRoute() { try? state.withLock { $0.route }?.keep() }
+    func keepRoute() {
+        try? state.withLock { $0.route }?.keep()
+        try? state.withLock { $0.neighbour }?.keep()
+    }
+
+    /// From now on, `keepRoute` also restores this entry.
+    func keep(_ neighbour: RouterNeighbour?) throws(NetlinkRefusal) {
+        state.withLock { $0.neighbour = neighbour }
+        try neighbour?.keep()
+    }
 
     /// The connections that were refused because a service had no backend.
     var refusals: Int {
@@ -102,20 +120,28 @@ final class ContainerFilter: Sendable {
     private func replace(_ state: inout State, with balance: Balance) throws(NetlinkRefusal) {
         guard let (role, template) = state.rules else { return }
         let (table, all) = (maps.table, BalanceChange(from: Balance(), to: balance))
-        var leg: MeshLeg?
-        if case .container(let own) = role { leg = own }
+        let leg = role.meshLeg
+        var task: IPv4Address?
+        if case .router(_, let router, _) = role { task = router.leg.address.address }
         let rewrites = state.route?.meshes == nil
         var names = leg == nil ? [] : NetlinkMessages.replyTables(table, rewrites: rewrites)
         names.append((2, table))
         try state.tables.replace(names) { batch in
-            template.put(in: &batch)
+            template.put(address: task, in: &batch)
             maps.put(all, draws: Set(all.counts), in: &batch)
             guard let leg else { return }
             batch.keepReplyPath(device: leg.interface, table: table, rewrites: rewrites)
             FilterMap(table: table, name: "open").add(keys: leg.ports.keys.map(\.key), &batch)
             for (port, target) in leg.ports.sorted(by: { $0.key < $1.key }) {
                 let transport = port.transport.number
-                batch.addRedirect(transport, port.number, to: target, chain: "ports", table: table)
+                batch.addRedirect(
+                    transport,
+                    port.number,
+                    to: target,
+                    at: task?.key,
+                    chain: "ports",
+                    table: table
+                )
             }
         }
         (state.balance, state.draws) = (balance, Set(all.counts + [0]))

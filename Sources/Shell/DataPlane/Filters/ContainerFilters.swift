@@ -78,15 +78,18 @@ final class ContainerFilters: Sendable {
         do {
             filter = try filter ?? ContainerFilter(table: table)
             var route: AnswerRoute?
-            if case .container(let leg?) = role { route = try AnswerRoute(leg) }
+            if let leg = role.meshLeg { route = try AnswerRoute(leg) }
             try filter?.load(
                 role,
                 try templates.template(of: role.text),
                 route,
                 meshes: meshes.withLock { $0 }
             )
-            if let route, let filter {
-                try routes?.poller.add(route.events.raw, token: filter.namespace, for: .read)
+            var neighbour: RouterNeighbour?
+            if case .task(_, let router?) = role { neighbour = try RouterNeighbour(router) }
+            try filter?.keep(neighbour)
+            if let events = route?.events ?? neighbour?.events, let filter {
+                try routes?.poller.add(events.raw, token: filter.namespace, for: .read)
             }
         } catch let failure as Program.Failure {
             reason = HelperProgram.nft("").complaint(failure)

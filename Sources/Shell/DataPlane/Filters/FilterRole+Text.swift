@@ -1,11 +1,14 @@
 import Base
+import LinuxSystem
 import Overlay
 
 extension FilterRole {
     /// The sets and chains for `nft`, without what differs between services.
     var text: String {
         switch self {
-        case .container(let leg): containerText + (leg.map { Self.text(of: $0) } ?? "")
+        case .router(let leg, let router, let node): Self.text(of: router, node: node, leg)
+        case .container(let leg), .task(let leg, _):
+            containerText + (leg.map { Self.text(of: $0) } ?? "")
         case .mesh(let mtu, _, _): meshText(mtu: mtu)
         }
     }
@@ -23,6 +26,50 @@ extension FilterRole {
         }
 
         """
+    }
+
+    /// Translates between a task's one address and its router's two, and forwards for that task alone.
+    ///
+    /// As under Compose, the network's gateway is the node. A client from one of the task's own subnets
+    /// appears as that gateway, or the answer would miss the router. An invalid packet is not
+    /// translated, and the router itself would reset its connection.
+    private static func text(of router: TaskRouter, node: IPv4Address, _ leg: MeshLeg?) -> String {
+        let task = FilterTemplate.anyAddress
+        let near = router.subnets.map {
+            "oifname \"\(TaskRouter.inner)\" ip saddr \($0) snat to \(router.gateway)"
+        }
+        let rules = """
+            chain translate {
+                type nat hook prerouting priority -101;
+                iifname "\(TaskRouter.outer)" dnat to \(task)
+                iifname "\(TaskRouter.inner)" ip daddr \(router.gateway) dnat to \(node)
+            }
+            chain hide {
+                type nat hook postrouting priority 100;
+                oifname "\(TaskRouter.outer)" masquerade
+                \(near.joined(separator: "\n"))
+            }
+            chain through {
+                type filter hook forward priority 0; policy drop;
+                ct state established,related accept
+                oifname "\(TaskRouter.inner)" ct status dnat accept
+                iifname "\(TaskRouter.inner)" oifname "\(TaskRouter.outer)" ct state new ip saddr \(task) accept
+            }
+            chain own {
+                type filter hook input priority 0;
+                ct state invalid drop
+            }
+
+            """
+        guard let leg else { return rules }
+        let mark = leg.subnet.mark
+        return rules + text(of: leg) + """
+
+            chain answer_through {
+                type filter hook prerouting priority -150;
+                ct direction reply ct mark & \(mark.mask) == \(mark.value) meta mark set ct mark
+            }
+            """
     }
 
     /// Makes TCP segments fit through the tunnels, also of clients that never hear they were too long.

@@ -68,6 +68,12 @@ package enum DeviceChange: Hashable, Sendable {
     case addAddress(IPAddress, prefixBits: Int, device: String)
     case addRoute(Route)
     case addIPv6DefaultRoute(device: String, by: IPv6Address?)
+    case addIPv6HostRoute(IPv6Address, device: String)
+    /// Answers neighbour solicitations for an address.
+    case addProxy(IPv6Address, device: String)
+    case setNeighbour(IPv4Address, hardware: [UInt8], device: String)
+    /// Adds a row to the bridge of a port that neither expires nor follows frames.
+    case addStaticRow(hardware: [UInt8], port: String)
     /// Adds a rule, unless it is there.
     case addRule(Rule)
     /// Removes a route; a missing route is no error.
@@ -89,6 +95,10 @@ package enum DeviceChange: Hashable, Sendable {
         case .addAddress(let address, let bits, let device): "add \(address)/\(bits) to \(device)"
         case .addRoute(let route): "add the route to \(route.destination.map { "\($0)" } ?? "all")"
         case .addIPv6DefaultRoute: "add the default route for IPv6"
+        case .addIPv6HostRoute(let address, _), .addProxy(let address, _):
+            "add the route to \(address)"
+        case .setNeighbour(let address, _, _): "set the neighbour \(address)"
+        case .addStaticRow(_, let port): "add the hardware address of \(port)"
         case .addRule(let rule): "add routing rule \(rule.priority)"
         case .removeRoute: "remove a route"
         case .removeRule(let rule): "remove routing rule \(rule.priority)"

@@ -6,6 +6,9 @@ private enum Number {
     static let addChain: UInt8 = 3
     static let addRule: UInt8 = 6
     static let register: UInt32 = 1
+    static let secondRegister: UInt32 = 2
+    static let destinationNAT: UInt32 = 1
+    static let version4: UInt32 = 2
     /// The same key for a packet and for a connection.
     static let mark: UInt32 = 3
     static let inputName: UInt32 = 6
@@ -82,10 +85,13 @@ extension NetlinkMessages {
     }
 
     /// Adds the rule `meta l4proto TRANSPORT th dport PORT redirect to :TARGET`.
+    ///
+    /// With an IPv4 `address`, the rule ends in `dnat to ADDRESS:TARGET` instead.
     package mutating func addRedirect(
         _ transport: UInt8,
         _ port: UInt16,
         to target: UInt16,
+        at address: [UInt8]? = nil,
         chain: String,
         table: String
     ) {
@@ -104,6 +110,7 @@ extension NetlinkMessages {
                 load.put(1, Number.register)
                 load.nest(2) { $0.put(1, native: target.bigEndian) }
             }
+            if let address { return rule.putTranslation(to: address) }
             rule.putExpression("redir") { redirect in
                 redirect.put(1, Number.register)
                 redirect.put(3, Number.hasPort)
@@ -183,6 +190,20 @@ extension NetlinkMessages {
             // The last four bytes of the header's first six.
             write.put(3, UInt32(2))
             write.put(4, UInt32(4))
+        }
+    }
+
+    /// The port is in the first register.
+    private mutating func putTranslation(to address: [UInt8]) {
+        putExpression("immediate") { load in
+            load.put(1, Number.secondRegister)
+            load.nest(2) { $0.put(1, address) }
+        }
+        putExpression("nat") { translation in
+            translation.put(1, Number.destinationNAT)
+            translation.put(2, Number.version4)
+            translation.put(3, Number.secondRegister)
+            translation.put(5, Number.register)
         }
     }
 

@@ -1,3 +1,4 @@
+package import Base
 import Synchronization
 
 /// Numbers of `linux/netfilter/nf_tables.h`.
@@ -52,6 +53,8 @@ package final class FilterTemplates: Sendable {
 package struct FilterTemplate: Sendable {
     /// Stands in the rules for the port that `put` gets.
     package static let anyPort: UInt16 = 40_000
+    /// The same for an address; it is from a block that no network has (RFC 1112).
+    package static let anyAddress = IPv4Address(247, 1, 2, 3)
 
     private let table: String
     /// Each with the kind of message that adds it.
@@ -113,7 +116,11 @@ package struct FilterTemplate: Sendable {
     }
 
     /// Replaces the table.
-    package func put(port: UInt16? = nil, in batch: inout NetlinkMessages) {
+    package func put(
+        port: UInt16? = nil,
+        address: IPv4Address? = nil,
+        in batch: inout NetlinkMessages
+    ) {
         // Only a table that is there can be deleted.
         batch.add(Number.tables, Number.addTable, .create) { $0.put(1, table) }
         batch.deleteTable(table)
@@ -121,30 +128,39 @@ package struct FilterTemplate: Sendable {
         for (place, part) in parts.enumerated() {
             batch.add(Number.tables, part.kind, [.create, .append]) { message in
                 for attribute in part.attributes {
+                    var bytes = attribute.bytes
                     if part.kind == Number.addRule, let port {
-                        let bytes = Array(attribute.bytes)
-                        message.put(
-                            attribute.kind,
-                            Self.replacing(Self.anyPort, by: port, in: bytes)
-                        )
-                    } else {
-                        message.put(attribute.kind, attribute.bytes)
+                        Self.replace(Self.value(Self.anyPort), by: Self.value(port), in: &bytes)
                     }
+                    if part.kind == Number.addRule, let address {
+                        Self.replace(
+                            Self.value(Self.anyAddress),
+                            by: Self.value(address),
+                            in: &bytes
+                        )
+                    }
+                    message.put(attribute.kind, bytes)
                 }
                 if part.kind == Number.addSet { message.put(Number.setID, UInt32(place + 1)) }
             }
         }
     }
 
-    /// Replaces each value of two bytes that is the old port.
-    private static func replacing(_ old: UInt16, by new: UInt16, in bytes: [UInt8]) -> [UInt8] {
-        var bytes = bytes
-        let value: [UInt8] = [6, 0, 1, 0, UInt8(old >> 8), UInt8(old & 0xff), 0, 0]
+    /// The attribute in which a rule has a port.
+    private static func value(_ port: UInt16) -> [UInt8] {
+        [6, 0, 1, 0, UInt8(port >> 8), UInt8(port & 0xff), 0, 0]
+    }
+
+    private static func value(_ address: IPv4Address) -> [UInt8] {
+        [8, 0, 1, 0] + IPAddress.v4(address).packed
+    }
+
+    private static func replace(_ old: [UInt8], by new: [UInt8], in bytes: inout ArraySlice<UInt8>)
+    {
         // Attributes begin at multiples of four.
-        for start in stride(from: 0, through: bytes.count - value.count, by: 4)
-        where bytes[start] == value[0] && bytes[start...].starts(with: value) {
-            (bytes[start + 4], bytes[start + 5]) = (UInt8(new >> 8), UInt8(new & 0xff))
+        for start in stride(from: bytes.startIndex, through: bytes.endIndex - old.count, by: 4)
+        where bytes[start] == old[0] && bytes[start...].starts(with: old) {
+            bytes.replaceSubrange(start..<start + old.count, with: new)
         }
-        return bytes
     }
 }

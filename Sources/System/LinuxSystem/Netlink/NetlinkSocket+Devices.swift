@@ -159,22 +159,34 @@ extension NetlinkSocket {
             let flags = route.table == nil ? Number.new : [.create, .replace]
             try send(Number.Message.route, flags, route)
         case .addIPv6DefaultRoute(let device, let router):
-            let number = try number(of: device)
-            try send { batch in
-                batch.add(Number.Message.route, .create) { message in
-                    message.append(
-                        [Number.version6, 0, 0, 0, 0, Number.Route.boot, 0, Number.Route.unicast][
-                            ...
-                        ]
-                    )
-                    message.append(UInt32(0))
-                    message.put(Number.Route.device, native: number)
-                    if let router { message.put(Number.Route.router, router.bytes) }
-                }
-            }
+            try addIPv6Route(to: nil, device: device, by: router)
+        case .addIPv6HostRoute(let host, let device):
+            try addIPv6Route(to: host, device: device, by: nil)
+        case .addProxy(let address, let device): try addProxy(for: address, on: device)
+        case .setNeighbour(let address, let hardware, let device):
+            try set([.neighbour(address, hardware)], of: device)
+        case .addStaticRow(let hardware, let port): try addStaticRow(hardware, of: port)
         case .removeRoute(let route): try send(Number.Message.removedRoute, [], route)
         case .addRule(let rule): try send(Number.Message.rule, Number.new, rule)
         case .removeRule(let rule): try send(Number.Message.removedRule, [], rule)
+        }
+    }
+
+    private func addIPv6Route(
+        to host: IPv6Address?,
+        device: String,
+        by router: IPv6Address?
+    ) throws(NetlinkRefusal) {
+        let number = try number(of: device)
+        try send { batch in
+            batch.add(Number.Message.route, .create) { message in
+                message.append([Number.version6, host == nil ? 0 : 128, 0, 0][...])
+                message.append([0, Number.Route.boot, 0, Number.Route.unicast][...])
+                message.append(UInt32(0))
+                message.put(Number.Route.device, native: number)
+                if let host { message.put(Number.Route.destination, host.bytes) }
+                if let router { message.put(Number.Route.router, router.bytes) }
+            }
         }
     }
 

@@ -11,6 +11,8 @@ private enum Number {
     static let rowHardware: UInt16 = 2
     static let version4: UInt8 = 2
     static let bridge: UInt8 = 7
+    static let version6: UInt8 = 10
+    static let isProxy: UInt8 = 8
     static let isPermanent: UInt16 = 0x80
     static let hasNoTimer: UInt16 = 0x40
     /// The row neither expires nor follows the frames that arrive.
@@ -97,6 +99,37 @@ extension NetlinkSocket {
             }
         }
         if let first { throw first }
+    }
+
+    func addStaticRow(_ hardware: [UInt8], of port: String) throws(NetlinkRefusal) {
+        try addRow(Number.bridge, port, state: Number.isStatic, flags: Number.ofBridge) {
+            $0.put(Number.rowHardware, hardware)
+        }
+    }
+
+    func addProxy(for address: IPv6Address, on device: String) throws(NetlinkRefusal) {
+        try addRow(Number.version6, device, state: Number.isPermanent, flags: Number.isProxy) {
+            $0.put(Number.rowAddress, address.bytes)
+        }
+    }
+
+    private func addRow(
+        _ family: UInt8,
+        _ device: String,
+        state: UInt16,
+        flags: UInt8,
+        _ attributes: (inout NetlinkMessages) -> Void
+    ) throws(NetlinkRefusal) {
+        let number = try number(of: device)
+        try send { batch in
+            batch.add(Number.row, [.create, .replace]) { message in
+                message.append(UInt32(family))
+                message.append(number)
+                message.append(state)
+                message.append([flags, 0][...])
+                attributes(&message)
+            }
+        }
     }
 
     /// The rows of a tunnel that never expire.
