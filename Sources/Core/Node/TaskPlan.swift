@@ -67,8 +67,10 @@ package struct TaskPlan: Sendable {
             }
         }
         all.sort { $0.network.name < $1.network.name }
-        return all.filter { !$0.network.spec.isInternal }
-            + all.filter { $0.network.spec.isInternal }
+        all = all.filter { !$0.network.spec.isInternal } + all.filter { $0.network.spec.isInternal }
+        guard task.template.value.hasOwnInterfaces else { return all }
+        // Its own first network is `eth0`, whatever its name.
+        return all.filter { !$0.network.spec.isIngress } + all.filter(\.network.spec.isIngress)
     }
 
     private var engineNetworks: EngineNetworks {
@@ -136,6 +138,7 @@ package struct TaskPlan: Sendable {
             namespace: NamespacePath(pid: pid),
             legs: legs
         )
+        if task.template.value.hasOwnInterfaces { container.kind = .own }
         container.portLimits = assignment.portLimits(of: task.id)
         container.meshPorts = assignment.meshPorts(of: task)
         container.sysctls = spec.container?.sysctls.entries.map(\.key) ?? []

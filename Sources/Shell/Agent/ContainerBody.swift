@@ -86,6 +86,7 @@ struct ContainerBody {
         var labels = spec.labels
         (labels[ServiceLabel.build], labels[ServiceLabel.taskPorts]) = (nil, nil)
         labels[ServiceLabel.variants] = nil
+        labels[ServiceLabel.taskInterfaces] = nil
         labels[ContainerLabel.node] = "\(node.id)"
         labels[ContainerLabel.service] = task.service.map { "\($0)" } ?? ""
         labels[ContainerLabel.serviceName] = task.template.value.serviceAnnotations.name

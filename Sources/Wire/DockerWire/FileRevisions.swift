@@ -108,6 +108,7 @@ extension ClusterState {
         let build = spec.container?.showsBuild == false ? [ServiceLabel.build] : []
         for label in [
             ServiceLabel.taskDevices, ServiceLabel.taskPorts, ServiceLabel.taskSecurity,
+            ServiceLabel.taskInterfaces,
             ServiceLabel.variants,
         ]
             + build

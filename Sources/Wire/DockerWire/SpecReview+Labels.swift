@@ -5,7 +5,7 @@ extension SpecReview {
     private static let serviceLabels = [
         ServiceLabel.schedule, ServiceLabel.zone, ServiceLabel.after, ServiceLabel.devices,
         ServiceLabel.volumes, ServiceLabel.image, ServiceLabel.security, ServiceLabel.balance,
-        ServiceLabel.drain,
+        ServiceLabel.interfaces, ServiceLabel.drain,
         ContainerLabel.socket, "waggle.rebalance", "waggle.strategy",
     ]
     private static let containerLabels = [ServiceLabel.devices, ContainerLabel.socket]
@@ -26,6 +26,8 @@ extension SpecReview {
         container.labels[ServiceLabel.taskDevices] = spec.annotations.labels[ServiceLabel.devices]
         container.labels[ServiceLabel.taskPorts] = try namedPorts(of: spec.annotations)
         container.labels[ServiceLabel.taskSecurity] = try security(of: spec.annotations)
+        let isOwn = try chooses("own", over: "all", in: ServiceLabel.interfaces, of: spec)
+        container.labels[ServiceLabel.taskInterfaces] = isOwn ? "own" : nil
         spec.task.runtime = .container(container)
         guard let list = container.deviceList else { return }
         if DeviceMapping.all(in: list) == nil {
@@ -36,6 +38,21 @@ extension SpecReview {
             )
         }
         try checkVersions(of: possibleLeaders, for: ServiceLabel.devices)
+    }
+
+    /// Whether a label with two values has the one that differs from Docker's swarm.
+    private func chooses(
+        _ wanted: String,
+        over usual: String,
+        in label: String,
+        of spec: ServiceSpec
+    ) throws(DockerFault) -> Bool {
+        guard let value = spec.annotations.labels[label], value != usual else { return false }
+        guard value == wanted else {
+            throw Self.invalid(label, "it is not \(wanted) or \(usual)", example: wanted)
+        }
+        try checkVersions(of: possibleLeaders, for: label, since: .routers)
+        return true
     }
 
     /// The value of the hidden label; nil without security options.
@@ -256,6 +273,7 @@ extension SpecReview {
         let hidden = [
             ServiceLabel.zoneRule, ServiceLabel.zoneChanges, ServiceLabel.taskDevices,
             ServiceLabel.build, ServiceLabel.taskPorts, ServiceLabel.taskSecurity,
+            ServiceLabel.taskInterfaces,
         ]
         let misplaced = (spec.task.container?.labels ?? Labels()).unknown(
             besides: Self.containerLabels + hidden

@@ -17,6 +17,10 @@ package enum ServiceLabel {
     package static let taskSecurity = "waggle.service.security"
     /// What `waggle deploy` remembers of a project begins with this.
     package static let projectPrefix = "waggle.project."
+    /// `own` or `all`: whether its tasks have only the interfaces of their own networks.
+    package static let interfaces = "waggle.interfaces"
+    /// The hidden copy of `own` among the container's labels.
+    package static let taskInterfaces = "waggle.service.interfaces"
     /// `local` or `all`.
     package static let balance = "waggle.balance"
     /// The duration of a `TaskDrain`.
@@ -37,6 +41,11 @@ package enum ServiceLabel {
 }
 
 extension TaskTemplate {
+    /// Whether its service had `waggle.interfaces=own`.
+    package var hasOwnInterfaces: Bool {
+        spec.container?.labels[ServiceLabel.taskInterfaces] != nil
+    }
+
     /// The lowest level of a node that obeys the labels.
     var labelLevel: NodeLevel {
         if spec.container?.labels[ServiceLabel.taskSecurity] != nil { return .projects }

@@ -20,7 +20,9 @@ package struct NodeLevel: Hashable, Comparable, Sendable {
     package static let projects = NodeLevel(7)
     /// Answers to a `DataInspection`.
     package static let inspections = NodeLevel(8)
-    package static let current = inspections
+    /// `waggle.interfaces` and `waggle.ready`.
+    package static let routers = NodeLevel(9)
+    package static let current = routers
 
     package var number: UInt32
 
