@@ -58,6 +58,9 @@ extension ModelKernel {
 }
 
 extension ModelKernel: SteeredKernel {
+    /// The model has no connections to translate; the scenario `interfaces` has real ones.
+    func setCallers(_ callers: [Callers], in path: NamespacePath) -> Bool { true }
+
     func senders() -> Set<IPAddress>? {
         rules[.tunnels] ?? rules[.tunnels6] == nil ? nil : accepted
     }

@@ -177,6 +177,9 @@ struct SteeringWorld {
 }
 
 extension SteeringWorld: SteeredKernel {
+    /// The model has no connections to translate; the scenario `interfaces` has real ones.
+    func setCallers(_ callers: [Callers], in path: NamespacePath) -> Bool { true }
+
     /// Whether the tables lack all of them without saying that they have ended; only such backends may outlast their entries.
     func areSilent(_ backends: [IPv4Address]) -> Bool {
         backends.allSatisfy { address in

@@ -19,6 +19,18 @@ extension Registry {
         return backends
     }
 
+    /// The virtual IP of each task whose service has one replica, by the task's address.
+    func callers(in network: DomainName) -> [IPv4Address: IPv4Address] {
+        var all: [IPv4Address: IPv4Address] = [:]
+        for service in directory(of: network).services where service.isSingle {
+            for place in table(of: network)?.content(of: service.name)?.sources ?? []
+            where endpoints[place].service?.id == service.id {
+                if let address = endpoints[place].ipv4 { all[address] = service.vip }
+            }
+        }
+        return all
+    }
+
     /// The tasks of a service that a connection to its virtual address may go to.
     package func backends(of service: DomainName, in network: DomainName) -> [IPv4Address] {
         balance(of: service, in: network).backends

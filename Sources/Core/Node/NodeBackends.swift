@@ -9,6 +9,7 @@ package struct NodeBackends: Hashable, Sendable {
     private var services: [OverlayID: VirtualIPs] = [:]
     /// The networks on which the kernel keeps the backends that it has.
     private(set) var unknown: Set<OverlayID> = []
+    private var callers: [OverlayID: Callers] = [:]
     package let ports: [NodePort: [IPv4Address]]
     package let limits: [NodePort: [CIDR]]
     /// The addresses of the tasks that have left the tables since `old`.
@@ -26,6 +27,7 @@ package struct NodeBackends: Hashable, Sendable {
         for (network, new) in backends {
             guard let id = OverlayID(network) else { continue }
             services[id] = new.services
+            if !new.callers.isEmpty { callers[id] = new.callers }
             if new.basis == .unknown { unknown.insert(id) }
         }
     }
@@ -35,6 +37,7 @@ package struct NodeBackends: Hashable, Sendable {
         (tables.peers, tables.cautions.spared) = (peers, spared)
         (tables.services, tables.unknownServices) = (services, unknown)
         (tables.ports, tables.limits) = (ports, limits)
+        tables.cautions.callers = callers
     }
 
     /// The addresses whose tasks have ended, by their networks.

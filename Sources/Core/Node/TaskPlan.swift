@@ -346,6 +346,7 @@ extension Assignment {
                 var declared = DeclaredService(id: "\(service.id)", name: name)
                 declared.aliases = service.aliases.compactMap(domain).filter { $0 != name }
                 declared.stack = service.stack
+                declared.isSingle = service.isSingle
                 declared.prefersLocal = services[service.id]?.prefersLocal ?? false
                 for case .v4(let vip) in service.virtualIPs.map(\.address) { declared.vip = vip }
                 return declared

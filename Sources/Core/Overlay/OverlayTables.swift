@@ -12,6 +12,8 @@ package struct OverlayTables: Hashable, Sendable {
         ///
         /// The mesh and the node's rules do not change at once, and the port may have a new owner.
         package var awaitedLimits: [NodePort: [CIDR]?] = [:]
+        /// The peers that tasks with their own interfaces see under another address, by networks.
+        package var callers: [OverlayID: Callers] = [:]
     }
 
     /// The way out of the node; nil while the node is in no swarm.

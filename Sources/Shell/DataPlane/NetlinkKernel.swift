@@ -72,6 +72,10 @@ struct NetlinkKernel: SteeredKernel {
         try filters.filter(in: path)?.change(change, to: new) ?? false
     }
 
+    func setCallers(_ callers: [Callers], in path: NamespacePath) throws -> Bool {
+        try filters.filter(in: path)?.setCallers(callers) ?? true
+    }
+
     func sweep(_ sweep: Sweep, in path: NamespacePath) { filters.order(sweep, in: path) }
 }
 

@@ -11,6 +11,8 @@ package struct DeclaredService: Hashable, Sendable {
     package var stack = ""
     /// Whether it has `waggle.balance=local`; a node without a task of it may not know that.
     package var prefersLocal = false
+    /// Whether it has one replica.
+    package var isSingle = false
 
     package init(id: String, name: DomainName) {
         self.id = id

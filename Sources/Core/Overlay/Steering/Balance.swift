@@ -3,6 +3,9 @@ package import Base
 /// The backends of virtual IPs, in the order of their numbers.
 package typealias VirtualIPs = [IPv4Address: [IPv4Address]]
 
+/// The virtual IPs under which tasks appear to those that they call, by their own addresses.
+package typealias Callers = [IPv4Address: IPv4Address]
+
 /// Where the packet filter of a container, or of the mesh, sends new connections.
 ///
 /// One map leads from a service and a number to a backend, another one from a service to the

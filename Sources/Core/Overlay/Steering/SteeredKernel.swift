@@ -17,6 +17,9 @@ package protocol SteeredKernel {
         to new: Balance,
         in path: NamespacePath
     ) throws -> Bool
+    /// Replaces the callers of a container, one table for each network; false if the maps have to be read first.
+    mutating func setCallers(_ callers: [Callers], in path: NamespacePath) throws -> Bool
+
     /// Only orders it; nothing waits for a sweep.
     mutating func sweep(_ sweep: Sweep, in path: NamespacePath)
 }

@@ -121,13 +121,23 @@ package struct Steering: Sendable {
             let parts = container.id == .mesh ? ofMesh : all.compactMap { differences[$0] }
             let isCurrent = before[path] == known && !news.changed.contains(.container(path))
             var isKeeping = false
-            let isDone =
+            var isDone =
                 isCurrent && parts.isEmpty
                 || report.attempt(.container(container.id)) {
                     // The networks of another program may share addresses.
                     let isExact = isCurrent && !container.isForeign && !known.contains(nil)
                     isKeeping = try update(container, by: parts, isExact: isExact, tables, &kernel)
                 }
+            if isDone, container.kind != .plain, !container.isForeign, !known.contains(nil) {
+                isDone = report.attempt(container.subject) {
+                    guard
+                        try kernel.setCallers(
+                            all.compactMap { tables.cautions.callers[$0] },
+                            in: path
+                        )
+                    else { throw Contested() }
+                }
+            }
             if !isDone {
                 report.lagging.formUnion(all)
             } else if isKeeping {

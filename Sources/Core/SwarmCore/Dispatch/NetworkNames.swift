@@ -10,6 +10,8 @@ package struct ServiceNames: Hashable, Sendable {
     package var stack = ""
     /// Empty in DNSRR mode.
     package var virtualIPs: [InterfaceAddress] = []
+    /// Whether it has one replica.
+    package var isSingle = false
 
     package init(id: ServiceID) { self.id = id }
 }
@@ -48,6 +50,7 @@ extension Service {
             var names = ServiceNames(id: id)
             (names.name, names.aliases) = (name, attachment.aliases)
             names.stack = spec.annotations.stack
+            names.isSingle = spec.mode == .replicated(replicas: 1)
             names.virtualIPs = (endpoint?.virtualIPs ?? []).filter { $0.network == network }
                 .map(\.address)
             all[network] = names

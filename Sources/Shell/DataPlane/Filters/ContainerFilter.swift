@@ -15,6 +15,8 @@ final class ContainerFilter: Sendable {
         var route: AnswerRoute?
         var neighbour: RouterNeighbour?
         var balance = Balance()
+        /// What the map `callers` has; the containers of a network share the storage of its table.
+        var callers: [Callers] = []
         /// The numbers of backends that have a rule.
         var draws: Set<Int> = []
         /// Whether `Steering` has seen the maps since anything else may have changed them.
@@ -71,6 +73,7 @@ final class ContainerFilter: Sendable {
         try route?.keep()
         try state.withLock { state in
             (state.rules, state.route, state.isRead) = ((role, template), route, false)
+            state.callers = try readCallers(state)
             try replace(&state, with: try readMaps(state).balance)
         }
     }
@@ -121,6 +124,7 @@ final class ContainerFilter: Sendable {
         guard let (role, template) = state.rules else { return }
         let (table, all) = (maps.table, BalanceChange(from: Balance(), to: balance))
         let leg = role.meshLeg
+        let callers = Self.merged(state.callers)
         var task: IPv4Address?
         if case .router(_, let router, _) = role { task = router.leg.address.address }
         let rewrites = state.route?.meshes == nil
@@ -129,6 +133,7 @@ final class ContainerFilter: Sendable {
         try state.tables.replace(names) { batch in
             template.put(address: task, in: &batch)
             maps.put(all, draws: Set(all.counts), in: &batch)
+            callerMap.add(callers.map { ($0.key, $1.key) }, &batch)
             guard let leg else { return }
             batch.keepReplyPath(device: leg.interface, table: table, rewrites: rewrites)
             FilterMap(table: table, name: "open").add(keys: leg.ports.keys.map(\.key), &batch)
@@ -158,6 +163,7 @@ final class ContainerFilter: Sendable {
             let (shown, isWhole) = try readMaps(state)
             if hasRules, isWhole {
                 state.balance = shown
+                state.callers = try readCallers(state)
             } else {
                 try replace(&state, with: state.balance)
             }
@@ -194,6 +200,42 @@ final class ContainerFilter: Sendable {
                 state.draws.formUnion(draws)
             }
             (state.balance, state.isRead) = (new, true)
+            return true
+        }
+    }
+
+    // MARK: Callers
+
+    private var callerMap: FilterMap { FilterMap(table: maps.table, name: "callers") }
+
+    private static func merged(_ all: [Callers]) -> Callers {
+        all.dropFirst().reduce(all.first ?? [:]) { $0.merging($1) { first, _ in first } }
+    }
+
+    private func readCallers(_ state: State) throws(NetlinkRefusal) -> [Callers] {
+        guard case .task? = state.rules?.role else { return [] }
+        var shown: Callers = [:]
+        for (key, value) in try callerMap.elements(state.tables.socket) ?? [] {
+            if let address = IPv4Address(key: key) { shown[address] = IPv4Address(key: value) }
+        }
+        return [shown]
+    }
+
+    /// False if the maps have to be read first.
+    func setCallers(_ all: [Callers]) throws -> Bool {
+        try state.withLock { state in
+            guard case .task? = state.rules?.role, all != state.callers else { return true }
+            let (old, new) = (Self.merged(state.callers), Self.merged(all))
+            let removed = old.filter { new[$0.key] != $0.value }.map(\.key.key)
+            let added = new.filter { old[$0.key] != $0.value }.map { ($0.key, $1.key) }
+            if !removed.isEmpty || !added.isEmpty {
+                let isDone = try state.tables.change(isPlain: true) { batch in
+                    callerMap.remove(removed, &batch)
+                    callerMap.add(added, &batch)
+                }
+                guard isDone else { return false }
+            }
+            state.callers = all
             return true
         }
     }

@@ -7,7 +7,9 @@ extension FilterRole {
     var text: String {
         switch self {
         case .router(let leg, let router, let node): Self.text(of: router, node: node, leg)
-        case .container(let leg), .task(let leg, _):
+        case .task(let leg, _):
+            containerText + Self.callersText(besides: leg) + (leg.map { Self.text(of: $0) } ?? "")
+        case .container(let leg):
             containerText + (leg.map { Self.text(of: $0) } ?? "")
         case .mesh(let mtu, _, _): meshText(mtu: mtu)
         }
@@ -23,6 +25,22 @@ extension FilterRole {
         chain forwarded {
           type nat hook prerouting priority -100;
           meta priority set ip daddr map @choose goto spread
+        }
+
+        """
+    }
+
+    /// Shows a single replica under its virtual IP, which is what its name resolves to.
+    ///
+    /// UDP keeps the address, since a datagram back to the virtual IP could not be told from an answer.
+    private static func callersText(besides leg: MeshLeg?) -> String {
+        """
+
+        map callers { type ipv4_addr : ipv4_addr; }
+        chain known {
+            type nat hook input priority 100;
+            \(leg.map { "iifname \"\($0.interface)\" return" } ?? "")
+            iifname != "lo" meta l4proto tcp snat to ip saddr map @callers
         }
 
         """

@@ -265,6 +265,7 @@ extension ServiceNames: WireMessage {
         coder.texts(3, &aliases)
         coder.text(4, &stack)
         coder.address(5, &virtualIPs)
+        coder.flag(6, &isSingle)
     }
 }
 

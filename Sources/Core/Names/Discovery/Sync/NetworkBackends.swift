@@ -21,6 +21,8 @@ package struct NetworkBackends: Hashable, Sendable {
     ///
     /// An address that is neither here nor a backend any more is that of a task that has ended.
     package var draining: Set<IPv4Address> = []
+    /// The virtual IP that stands for each task of a service with one replica.
+    package var callers: [IPv4Address: IPv4Address] = [:]
     package var basis: Basis
 
     package init(basis: Basis = .table) { self.basis = basis }
@@ -37,6 +39,7 @@ package struct NetworkBackends: Hashable, Sendable {
         self.init()
         services = registry.backends(in: network)
         draining = registry.drainedAddresses(in: network)
+        callers = registry.callers(in: network)
         // Unordered: the result is a dictionary.
         let gone = (old?.services ?? [:]).keys.filter { [services] in services[$0] == nil }
         if gone.isEmpty || registry.networks[network]?.emptyServices.isEmpty != false { return }
