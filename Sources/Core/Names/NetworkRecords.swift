@@ -298,7 +298,9 @@ package struct NetworkRecords {
         guard let vip = service.vip else { return }
         if service.name == owner.name || service.aliases.contains(owner.name) {
             gathered.add([.v4(vip)], .active, ttl: policy.vipTTL)
-        } else if owner.address != nil, let target = try? DomainName(service.name, under: network) {
+        } else if owner.address != nil,
+            let target = try? DomainName(service.reverseName ?? service.name, under: network)
+        {
             gathered.pointers.append(target)
         }
     }
@@ -356,9 +358,10 @@ package struct NetworkRecords {
                 gathered.pointers.append(target)
             }
         }
-        if endpoint.addresses.contains(address) { add(endpoint.name) }
+        let chosen = endpoint.service.flatMap { directory.service(named: $0.name)?.reverseName }
+        if endpoint.addresses.contains(address) { add(chosen ?? endpoint.name) }
         if let service = endpoint.service, service.virtualAddresses.contains(address) {
-            add(service.name)
+            add(chosen ?? service.name)
         }
     }
 

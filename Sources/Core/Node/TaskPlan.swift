@@ -347,6 +347,7 @@ extension Assignment {
                 declared.aliases = service.aliases.compactMap(domain).filter { $0 != name }
                 declared.stack = service.stack
                 declared.isSingle = service.isSingle
+                declared.reverseName = domain(service.reverseName)
                 declared.prefersLocal = services[service.id]?.prefersLocal ?? false
                 for case .v4(let vip) in service.virtualIPs.map(\.address) { declared.vip = vip }
                 return declared

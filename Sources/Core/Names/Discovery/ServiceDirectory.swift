@@ -13,6 +13,8 @@ package struct DeclaredService: Hashable, Sendable {
     package var prefersLocal = false
     /// Whether it has one replica.
     package var isSingle = false
+    /// The target of the PTR records of its virtual IP and of its tasks; nil for their own names.
+    package var reverseName: DomainName?
 
     package init(id: String, name: DomainName) {
         self.id = id
@@ -104,7 +106,9 @@ extension Registry {
                 touch(service.names, of: network, &effect)
                 // Its tasks may have aliases that the service has no more.
                 let tasks = sources(of: service.name, in: network)
-                for task in tasks where !task.ports.isEmpty { touch(task, &effect) }
+                for task in tasks where !task.ports.isEmpty || service.reverseName != nil {
+                    touch(task, &effect)
+                }
                 let names = tasks.flatMap(\.aliases)
                 touch(names + names.compactMap(SpecialNames.tasks), of: network, &effect)
             }

@@ -12,6 +12,8 @@ package struct ServiceNames: Hashable, Sendable {
     package var virtualIPs: [InterfaceAddress] = []
     /// Whether it has one replica.
     package var isSingle = false
+    /// The reverse name of its virtual IP and of its task; empty for the usual ones.
+    package var reverseName = ""
 
     package init(id: ServiceID) { self.id = id }
 }
@@ -51,6 +53,11 @@ extension Service {
             (names.name, names.aliases) = (name, attachment.aliases)
             names.stack = spec.annotations.stack
             names.isSingle = spec.mode == .replicated(replicas: 1)
+            if names.isSingle, template.value.hasOwnInterfaces {
+                names.reverseName =
+                    attachment.aliases.first { $0 == spec.annotations.containerName(1) }
+                    ?? attachment.aliases.first { $0 == spec.annotations.composeName } ?? name
+            }
             names.virtualIPs = (endpoint?.virtualIPs ?? []).filter { $0.network == network }
                 .map(\.address)
             all[network] = names

@@ -2,7 +2,10 @@ extension ServiceSpec {
     /// Whether two specs differ at most in their logins, and in what Waggle notes for itself.
     func isSameVersion(as other: ServiceSpec) -> Bool {
         var same = self
-        for key in [ServiceLabel.sharesVolumes, ServiceLabel.pulledBuilds] {
+        for key in [
+            ServiceLabel.sharesVolumes, ServiceLabel.pulledBuilds, ServiceLabel.projectService,
+            ServiceLabel.projectContainer,
+        ] {
             same.annotations.labels[key] = other.annotations.labels[key]
         }
         if var container = task.container {

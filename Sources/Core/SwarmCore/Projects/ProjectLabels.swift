@@ -6,6 +6,10 @@ extension ServiceLabel {
     package static let projectFolder = projectPrefix + "folder"
     /// Set if the Compose file asks for replicas that share a named volume.
     package static let sharesVolumes = projectPrefix + "shares"
+    /// The service's name in the Compose file, if the swarm has to spell it otherwise.
+    package static let projectService = projectPrefix + "service"
+    /// Its `container_name`.
+    package static let projectContainer = projectPrefix + "container"
     /// The `ImageBuild`s of an image that nodes pull, which the API adds and hides.
     package static let pulledBuilds = projectPrefix + "builds"
 }
@@ -25,6 +29,17 @@ extension Annotations {
             labels[ServiceLabel.pulledBuilds] =
                 newValue.isEmpty ? nil : newValue.map(\.description).joined(separator: ",")
         }
+    }
+
+    /// The name of a project's service in its Compose file.
+    package var composeName: String {
+        labels[ServiceLabel.projectService] ?? String(name.dropFirst(stack.count + 1))
+    }
+
+    /// The name that Compose would give to one of its containers, which count from 1.
+    package func containerName(_ number: UInt64) -> String {
+        (number == 1 ? labels[ServiceLabel.projectContainer] : nil)
+            ?? "\(stack)-\(composeName)-\(number)"
     }
 
     var projectNode: NodeID? { labels[ServiceLabel.projectNode].flatMap { NodeID($0) } }

@@ -266,6 +266,7 @@ extension ServiceNames: WireMessage {
         coder.text(4, &stack)
         coder.address(5, &virtualIPs)
         coder.flag(6, &isSingle)
+        coder.text(7, &reverseName)
     }
 }
 

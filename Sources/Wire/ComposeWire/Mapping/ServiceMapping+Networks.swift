@@ -1,4 +1,5 @@
 import JSONWire
+import SwarmCore
 
 /// A service's networks and names.
 extension ServiceMapping {
@@ -22,6 +23,8 @@ extension ServiceMapping {
             if host.hasSuffix("host-gateway") { tie("it reaches this machine by host-gateway") }
         }
         let container = keys["container_name"]?.stringValue
+        set(label: ServiceLabel.projectContainer, to: container)
+        set(label: ServiceLabel.projectService, to: name == name.asSwarmName ? nil : name)
         let numbered = ["\(shared.project.name)-\(name)-1"]
         let aliases =
             (name == name.asSwarmName ? [] : [name])
