@@ -101,6 +101,7 @@ package struct ActiveNode: ~Copyable {
         work = runsTasks ? Work(rules) : nil
         network = NetworkUpkeep(member, runsTasks: runsTasks)
         nextLook = now
+        work?.handle(.earlyStarts(orders.assignment?.earlyStarts ?? [:]), at: now)
         if let tasks = orders.assignment?.allTasks { work?.handle(.assigned(tasks), at: now) }
         work?.handle(.drains(orders.assignment?.drains ?? []), at: now)
         collect(at: now)
@@ -305,6 +306,9 @@ package struct ActiveNode: ~Copyable {
         assignment.apply(keepingReports: change)
         orders.assignment = assignment
         turn.changes.append(change)
+        if change.isComplete || !change.services.isEmpty {
+            work?.handle(.earlyStarts(assignment.earlyStarts), at: now)
+        }
         work?.handle(
             change.isComplete
                 ? .assigned(change.tasks) : .changed(change.tasks, deleted: change.removed),

@@ -104,7 +104,10 @@ struct TaskConnections: TaskHost {
             own.logger.warning("\(warning)", metadata: ["task": "\(task.displayName)"])
         }
         let label = task.template.value.serviceAnnotations.labels[ContainerLabel.socket]
-        let body = own.settings.socket.rewrite(body, serviceLabel: label)
+        var body = own.settings.socket.rewrite(body, serviceLabel: label)
+        if !engine.isPodman, task.service.flatMap({ assignment.services[$0] })?.earlyStart != nil {
+            body = try await engine.checkingEarly(body)
+        }
         if isOnHost(task) { return body }
         do {
             return try await own.gates.add(to: body, of: task.id, isTask: true, engine)

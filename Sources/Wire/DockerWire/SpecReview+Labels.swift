@@ -5,7 +5,7 @@ extension SpecReview {
     private static let serviceLabels = [
         ServiceLabel.schedule, ServiceLabel.zone, ServiceLabel.after, ServiceLabel.devices,
         ServiceLabel.volumes, ServiceLabel.image, ServiceLabel.security, ServiceLabel.balance,
-        ServiceLabel.interfaces, ServiceLabel.drain,
+        ServiceLabel.ready, ServiceLabel.interfaces, ServiceLabel.drain,
         ContainerLabel.socket, "waggle.rebalance", "waggle.strategy",
     ]
     private static let containerLabels = [ServiceLabel.devices, ContainerLabel.socket]
@@ -21,6 +21,7 @@ extension SpecReview {
         try checkVolumes(of: spec)
         try checkBalance(of: spec)
         try checkDrain(spec.annotations.labels)
+        _ = try chooses("started", over: "healthy", in: ServiceLabel.ready, of: spec)
         guard var container = spec.task.container else { return }
         container.labels.removeQuotes()
         container.labels[ServiceLabel.taskDevices] = spec.annotations.labels[ServiceLabel.devices]

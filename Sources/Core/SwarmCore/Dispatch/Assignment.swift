@@ -209,6 +209,7 @@ package struct ServiceAddresses: Hashable, Sendable {
     package var limits: [PortLimit] = []
     /// Whether a node with healthy tasks sends new connections only to those.
     package var prefersLocal = false
+    package var earlyStart: EarlyStart?
 
     package init(id: ServiceID, virtualIPs: [Endpoint.VirtualIP]) {
         self.id = id
@@ -226,6 +227,7 @@ package struct ServiceAddresses: Hashable, Sendable {
             ports.removeAll { dropped.contains($0.opening) }
         }
         limits = service.spec.annotations.portLimits
+        earlyStart = EarlyStart(service.spec)
         prefersLocal = service.spec.annotations.labels[ServiceLabel.balance] == "local"
     }
 

@@ -21,6 +21,8 @@ package enum ServiceLabel {
     package static let interfaces = "waggle.interfaces"
     /// The hidden copy of `own` among the container's labels.
     package static let taskInterfaces = "waggle.service.interfaces"
+    /// `started` or `healthy`: from when a single replica gets connections; see `EarlyStart`.
+    package static let ready = "waggle.ready"
     /// `local` or `all`.
     package static let balance = "waggle.balance"
     /// The duration of a `TaskDrain`.

@@ -150,6 +150,7 @@ private struct RolloutJudge {
             return task.observed == .complete
                 ? Rollout(phase: .completed) : Rollout(phase: .failed, detail: task.problem)
         }
+        if task.isKeptUnhealthy { return Rollout(phase: .failed, detail: task.problem) }
         if task.observed == .running, task.isStanding, !task.isLost(in: state) {
             if rule.isJob || isProvingItself(place) {
                 return Rollout(phase: .waiting, detail: "started")

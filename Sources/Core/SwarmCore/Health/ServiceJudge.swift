@@ -36,6 +36,8 @@ struct ServiceJudge {
         let name = service.name
         let fix =
             switch kind {
+            case .unhealthy:
+                "correct the program or its healthcheck; see 'docker service logs \(name)'"
             case .crashing, .job: "see 'docker service logs \(name)'"
             case .rejected:
                 "correct its image, credentials or mounts with 'docker service update \(name)'"

@@ -8,6 +8,8 @@ package struct Shortfall: Hashable, Sendable {
         case rejected
         /// A task has failed, and its restart policy allows no other.
         case stopped
+        /// A task with `waggle.ready=started` fails its health check, and goes on running.
+        case unhealthy
         /// No node or address fits.
         case unplaced
         /// Tasks wait for their volumes.

@@ -10,6 +10,7 @@ struct SlotJudge {
             switch kind {
             case .crashing: ("keeps ending", "keep ending")
             case .rejected: ("cannot start", "cannot start")
+            case .unhealthy: ("fails its health check", "fail their health check")
             case .stopped: ("has ended, and is not restarted", "have ended, and are not restarted")
             case .unplaced, .data, .order: ("waits", "wait")
             case .node, .update, .job, .unknown: ("does not run", "do not run")
@@ -44,6 +45,9 @@ struct SlotJudge {
                 let isListed = !rule.isJob && isLong(from: node.stateSince)
                 return isListed ? Flaw(kind: .node, detail: "\(node.callName) is down") : nil
             }
+        }
+        if last.value.isKeptUnhealthy, last.value.isStanding {
+            return Flaw(kind: .unhealthy, detail: last.value.problem)
         }
         let running = place.tasks.last {
             $0.value.isStanding && $0.value.observed == .running && !$0.value.isLost(in: state)

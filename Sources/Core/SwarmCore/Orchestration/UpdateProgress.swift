@@ -63,6 +63,9 @@ struct UpdateProgress: Sendable {
     ) -> Stage {
         let monitor = config.monitor ?? Self.monitorDefault
         guard let up = task.value.time(since: .running) else {
+            if task.value.isKeptUnhealthy {
+                return .failed("task \(task.id) is unhealthy", isOver: true)
+            }
             // The time that a task waits for other services does not count.
             let isWaiting = task.value.observed == .ready && task.value.desired == .ready
             let since =

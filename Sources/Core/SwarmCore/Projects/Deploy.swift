@@ -137,7 +137,7 @@ package struct Deploy: Engine, Sendable {
                 failed[service] = rollout.detail
             } else if rollout.startingSeconds > service.checkSeconds + Self.graceSeconds {
                 failed[service] =
-                    "it is not healthy after \(rollout.startingSeconds) s; if it needs longer, set its start_period"
+                    "it is not healthy after \(rollout.startingSeconds) s; correct its healthcheck, or set its start_period if it needs longer"
             } else {
                 let text =
                     rollout.startingSeconds > 10

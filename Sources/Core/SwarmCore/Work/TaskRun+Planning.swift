@@ -14,7 +14,7 @@ extension TaskRun {
             return nil
         }
         if container.isUnseen || pause.isUnseen { return look }
-        if end == nil { judge() }
+        if end == nil { judge(rules) }
         return end == nil
             ? stepForward(at: now, rules) : stepToEnd(at: now, rules, isLeaving: isLeaving)
     }
@@ -38,7 +38,7 @@ extension TaskRun {
     static let gateFailure = "starting container failed: it cannot wait for its networks"
 
     /// Decides whether the task has ended or must end.
-    private mutating func judge() {
+    private mutating func judge(_ rules: Work.Rules) {
         guard isWanted else {
             var status = status
             status.state = .shutdown
@@ -64,13 +64,30 @@ extension TaskRun {
                 fail("the container was restarted", hasRun: true)
             case .running(_, .unhealthy(let output)) where process.isReleased == .yes:
                 let suffix = output.isEmpty ? "" : ": \(output)"
-                fail(SwarmTask.unhealthy + suffix, hasRun: true)
+                // To end it helps only if it has worked before, and if another one follows.
+                if let early = earlyStart(rules),
+                    status.state < .running || task?.restarts ?? 0 >= early.restartsMax
+                {
+                    showHealth(SwarmTask.unhealthy + suffix)
+                } else {
+                    fail(SwarmTask.unhealthy + suffix, hasRun: true)
+                }
+            case .running where status.error.hasPrefix(SwarmTask.unhealthy): showHealth("")
             case .running, .created: break
             }
         case .none where status.state >= .starting: fail("No such container: \(name ?? "")")
         case .none: break
         case .unseen: preconditionFailure("task \(id) is judged by containers that were not seen")
         }
+    }
+
+    private func earlyStart(_ rules: Work.Rules) -> EarlyStart? {
+        task?.service.flatMap { rules.earlyStarts[$0] }
+    }
+
+    private mutating func showHealth(_ text: String) {
+        reporting.note.health = text
+        _ = showNote()
     }
 
     private mutating func endAsComplete() {
@@ -113,6 +130,13 @@ extension TaskRun {
         if let step = stepToConnect(pause.sight?.pid ?? pid) { return step }
         if process.isReleased != .yes {
             return .release(container: sight.id, pid: pid, isClosed: process.isReleased == .no)
+        }
+        if status.state < .running, health != .healthy, health != .unchecked {
+            let isEarly = earlyStart(rules) != nil
+            if isEarly != (ties.announced == .yes) { return isEarly ? .announce : .drain }
+            // A daemon that starts again needs them.
+            if isEarly { status.ports = reporting.note.ports }
+            if health != .outdated { return nil }
         }
         if health == .starting { return nil }
         if health == .outdated {

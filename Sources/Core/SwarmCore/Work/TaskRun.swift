@@ -230,6 +230,7 @@ struct TaskRun {
     mutating func showNote() -> Bool {
         let old = status
         status.error = reporting.note.retry.isEmpty ? reporting.note.problem : reporting.note.retry
+        if reporting.note.health != "" { status.error = reporting.note.health }
         status.ports = reporting.note.ports
         return status != old
     }
@@ -240,6 +241,8 @@ struct TaskNote: Hashable {
     var problem = ""
     /// Why a step is repeated.
     var retry = ""
+    /// Why a container that goes on running is unhealthy.
+    var health = ""
     /// The ports of this node alone that lead to the task.
     var ports: [PortConfig] = []
 }

@@ -28,7 +28,7 @@ import HeapModule
 /// The driver carries out steps and passes on each result. It has no rules of its own, and this
 /// engine has no clock and no connection.
 package struct Work: ~Copyable, Engine {
-    private let rules: Rules
+    private var rules: Rules
     private var runs: [TaskID: TaskRun] = [:]
     private var reports = ReportQueue()
     /// Tasks that wait for a pull that is running.
@@ -140,6 +140,9 @@ package struct Work: ~Copyable, Engine {
             let end = now.advanced(milliseconds: rules.drainMilliseconds)
             idleUntil = isIsolated ? .distantFuture : end
         case .drains(let all): follow(all)
+        case .earlyStarts(let all):
+            if all != rules.earlyStarts { changed.append(contentsOf: runs.keys.sorted()) }
+            rules.earlyStarts = all
         case .drained(let id, let isConfirmed): endDrain(of: id, isConfirmed: isConfirmed, at: now)
         case .noted(let id, let problem): note(problem, at: id, now)
         case .reported(let number):

@@ -5,6 +5,8 @@ extension Work {
     package struct Rules: Hashable, Sendable {
         /// Steps at once, apart from pulls and stops: the engine does not get faster with more.
         package var stepsMax = 32
+        /// The services whose tasks do not wait for their health checks; managers change them.
+        var earlyStarts: [ServiceID: EarlyStart] = [:]
         /// Pulls and stops at once; most of their time is waiting.
         package var longStepsMax = 256
         /// Attempts of a step on the way to a running task, before a task that does not run yet fails.

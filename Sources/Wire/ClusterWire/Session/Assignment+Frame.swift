@@ -120,6 +120,7 @@ extension SwarmTask {
         task.status.appliedBy = nil
         task.status.appliedAt = .zero
         task.desired = desired
+        task.restarts = restarts
         // The name of a task depends on whether it belongs to a job.
         task.jobIteration = jobIteration
         task.attachments = attachments
@@ -223,7 +224,16 @@ extension ServiceAddresses: WireMessage {
         coder.messages(4, &closed)
         coder.messages(5, &limits)
         coder.flag(6, &prefersLocal)
+        coder.message(7, &earlyStart)
         ports = open + closed
+    }
+}
+
+extension EarlyStart: WireMessage {
+    package static var empty: EarlyStart { EarlyStart() }
+
+    package mutating func fields<Coder: FieldCoder>(_ coder: inout Coder) {
+        coder.number(1, &restartsMax)
     }
 }
 
