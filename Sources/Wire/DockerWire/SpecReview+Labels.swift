@@ -13,6 +13,10 @@ extension SpecReview {
     /// Checks the labels, and adds the hidden ones that follow from them.
     func settleLabels(of spec: inout ServiceSpec) throws(DockerFault) {
         spec.annotations.labels.removeQuotes()
+        // A deploy goes on without them while a manager is older.
+        if (try? checkVersions(of: possibleLeaders, for: "", since: .routers)) == nil {
+            spec = spec.withoutDefaults(missingIn: nil)
+        }
         let zone = try zone(of: spec)
         spec.annotations.labels[ServiceLabel.zoneRule] = zone?.rule
         spec.annotations.labels[ServiceLabel.zoneChanges] = zone?.changes

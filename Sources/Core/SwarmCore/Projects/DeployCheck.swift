@@ -45,6 +45,7 @@ package struct DeployCheck: Sendable {
         }
         .sorted { $0.name < $1.name }
         known.version = before.applied.raw
+        known.notes = [ProjectDefaults.note(for: written, after: before)].compactMap(\.self)
         known.busyJobs = before.rollouts(
             ofStack: written.first?.spec.annotations.stack ?? "",
             at: time

@@ -72,6 +72,11 @@ final class ServiceMapping {
         fingerprint = "\(container)".fingerprint
         set(label: DeployedService.nodeLabel, to: around.node)
         set(label: DeployedService.folderLabel, to: around.folder)
+        let defaults = ProjectDefaults.labels.filter { label($0.key) == nil }
+        for (key, value, _) in defaults {
+            set(label: key, to: value)
+            extend(label: ProjectDefaults.marker, by: key)
+        }
     }
 
     /// A task's log options count only together with a driver.

@@ -91,6 +91,8 @@ struct BuildRequest {
         _ spec: inout ServiceSpec,
         after old: Service?
     ) throws(DockerFault) -> (notes: [String], commands: [Command]) {
+        // Only with the build is it known whether the tasks are replaced.
+        defer { spec.settleDefaults(after: old) }
         guard var container = spec.task.container, call.request.parameter("rollback") != "previous"
         else { return ([], []) }
         defer { spec.task.runtime = .container(container) }
