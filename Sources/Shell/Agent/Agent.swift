@@ -73,6 +73,9 @@ package final class Agent: Sendable {
         steps.perform(output)
     }
 
+    /// Notes that a user stops or restarts a task's container at Waggle's socket.
+    package func noteStop(of task: TaskID, _ kind: OutsideStop) { post(.stopping(task, kind)) }
+
     /// Opens the log of a task that has a container on this node.
     package func log(
         of task: SwarmTask,
@@ -159,6 +162,7 @@ package final class Agent: Sendable {
         case .task(let container, .appeared): .appeared(container)
         case .task(let container, .exited(let code, let cause)):
             .seen(container, .exited(code: code, cause: cause))
+        case .task(let container, .signalled): .stopping(container.task, .stopped)
         case .task(let container, .removed): .seen(container, nil)
         case .task(let container, .unclear):
             .seen(container, try await engine.inspect(container.id)?.state)

@@ -1,6 +1,7 @@
 package import Base
 package import HTTPClient
 import JSONWire
+import LinuxSystem
 package import SwarmCore
 
 extension EngineClient {
@@ -23,9 +24,13 @@ extension EngineClient {
                 throw EngineProblem.rootless
             }
             engine.settings = EngineSettings(info: info, version: answer)
-            engine.settings.readProcess(
+            let dockerd = engine.settings.readProcess(
                 named: engine.isPodman ? "podman" : "dockerd",
                 at: http.socketPath
+            )
+            // Containers outlast podman's service, and a dockerd with `live-restore`.
+            engine.startTime = ProcessWatch.unixStartTime(
+                of: info["LiveRestoreEnabled"] == true ? nil : dockerd
             )
             engine.description = try await engine.description(info, node)
             return engine

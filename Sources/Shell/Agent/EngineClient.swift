@@ -38,6 +38,8 @@ package struct EngineClient: Sendable {
     package internal(set) var isPodman = false
     /// What else decides how a container is created.
     package internal(set) var settings = EngineSettings()
+    /// Nanoseconds since 1970; no container that started before this still runs.
+    var startTime: Int64 = 0
     var starts = ProgramStarts()
     var exposedPorts = ExposedPorts()
     let networkTurns = NetworkTurns()

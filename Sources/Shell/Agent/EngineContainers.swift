@@ -37,6 +37,10 @@ extension EngineClient {
             )
             let policy = container["HostConfig"]?["RestartPolicy"]?["Name"]?.stringValue
             sight.isDue = Self.lacksPause(policy: policy, error: cause)
+            sight.predatesEngine =
+                state["StartedAt"]?.stringValue.flatMap { RFC3339.nanoseconds($0) }.map {
+                    $0 > 0 && $0 < startTime
+                } ?? false
             return sight
         }
     }

@@ -17,7 +17,9 @@ struct EngineEvents {
         // Each health check causes three exec events, and dockerd drops events once 1,024 wait.
         // podman's filter has other names for them.
         if !engine.isPodman {
-            filters["event"] = ["create", "start", "oom", "die", "destroy", "health_status"]
+            filters["event"] = [
+                "create", "start", "oom", "kill", "die", "destroy", "health_status",
+            ]
         }
         let query = "?filters=" + EngineClient.escape(filters.description)
         lines = JSONLines(try await engine.open("GET", "/events" + query).call)
@@ -29,6 +31,7 @@ struct EngineEvents {
             /// It was created or started.
             case appeared
             case exited(code: Int32, cause: String)
+            case signalled
             case removed
             /// The container has to be inspected.
             case unclear
@@ -59,6 +62,7 @@ struct EngineEvents {
                 let name = attributes["name"]?.stringValue ?? ""
                 return container.isNamed(name) ? .task(container, .appeared) : .other(id)
             case "oom": outOfMemory.insert(id)
+            case "kill": return .task(container, .signalled)
             case "die":
                 let code = attributes["exitCode"]?.stringValue.flatMap { Int32($0) } ?? -1
                 let cause = outOfMemory.remove(id) == nil ? "" : "out of memory"

@@ -102,16 +102,19 @@ package struct EngineSettings: Hashable, Sendable {
     }
 
     /// Finds the engine's process in this network namespace, and reads dockerd's configuration.
-    mutating func readProcess(named program: String, at socket: String) {
+    ///
+    /// Returns the process id of dockerd, if that is the engine.
+    @discardableResult
+    mutating func readProcess(named program: String, at socket: String) -> Int32? {
         let own = try? FileIdentity(path: "/proc/self/ns/net")
         let engines = (Processes.all ?? []).sorted().filter { pid in
             (try? FileIdentity(path: "/proc/\(pid)/ns/net")) == own
                 && (try? TextFile.read(path: "/proc/\(pid)/comm", bytesMax: 64)) == program + "\n"
         }
         let named = engines.first { ProcessWatch.command(of: $0).contains { $0.hasSuffix(socket) } }
-        guard let pid = named ?? engines.first else { return }
+        guard let pid = named ?? engines.first else { return nil }
         root = ProcessRoot(of: pid)
-        guard program == "dockerd" else { return }
+        guard program == "dockerd" else { return nil }
         let words = ProcessWatch.command(of: pid)
         let name = Self.values(of: "--config-file", in: words).last ?? "/etc/docker/daemon.json"
         let path = "/proc/\(pid)/" + (name.hasPrefix("/") ? "root" : "cwd/") + name
@@ -124,5 +127,6 @@ package struct EngineSettings: Hashable, Sendable {
             containerdFile: (try? TextFile.read(path: containerd, bytesMax: Self.fileBytesMax))
                 ?? ""
         )
+        return pid
     }
 }

@@ -1,3 +1,4 @@
+import Base
 import CLinux
 import Glibc
 import Synchronization
@@ -140,5 +141,14 @@ package enum ProcessWatch {
             throw SystemError("read /proc/\(pid)/stat", code: EINVAL)
         }
         return ticks
+    }
+
+    /// When a process started, in nanoseconds since 1970; the time of the boot if there is none.
+    package static func unixStartTime(of pid: Int32?) -> Int64 {
+        let now = Clock.unixTime()
+        let boot =
+            now.seconds * 1_000_000_000 + Int64(now.nanoseconds) - Int64(Clock.now().nanoseconds)
+        let ticks = pid.flatMap { try? startTime(pid: $0) } ?? 0
+        return boot + Int64(ticks) * (1_000_000_000 / Int64(sysconf(Int32(_SC_CLK_TCK))))
     }
 }

@@ -2,7 +2,7 @@ import Base
 package import JSONWire
 import Node
 import Overlay
-import SwarmCore
+package import SwarmCore
 
 /// The one description of a container, from which lists and inspections take their parts.
 extension LocalContainers {
@@ -17,9 +17,6 @@ extension LocalContainers {
     package func knows(_ container: JSONValue) -> Bool {
         record(of: container) != nil || task(of: container).map { !assignment.isOnHost($0) } == true
     }
-
-    /// Whether the container, listed or inspected, is that of one of this node's tasks.
-    package func isTask(_ container: JSONValue) -> Bool { task(of: container) != nil }
 
     /// An entry of `docker system df`.
     private static func describe(used container: JSONValue) -> JSONValue? {
@@ -81,7 +78,8 @@ extension LocalContainers {
         container["Id"]?.stringValue.flatMap { standalone[$0] }
     }
 
-    func task(of container: JSONValue) -> SwarmTask? {
+    /// The task of a container, listed or inspected.
+    package func task(of container: JSONValue) -> SwarmTask? {
         let label = container.containerLabels?[ContainerLabel.task]?.stringValue
         guard let task = label.flatMap({ TaskID($0) }).flatMap({ assignment.tasks[$0] }) else {
             return nil

@@ -116,6 +116,9 @@ struct SlotJudge {
             return isStopping(task) ? nil : Flaw(kind: .unknown, detail: "")
         }
         guard case .never = rule.verdict(after: task, in: place) else { return failure(in: place) }
+        if !rule.isJob, let stop = task.value.outsideStop {
+            return Flaw(kind: .stopped, detail: "it was \(stop.rawValue)")
+        }
         // A job's failure is that of its run.
         if rule.isJob || task.value.observed == .complete { return nil }
         return Flaw(kind: .stopped, detail: task.value.problem)

@@ -73,6 +73,12 @@ struct RestartRule: Sendable {
         case .any where isJob && task.value.observed == .complete: return .never(isGivenUp: false)
         default: break
         }
+        // A restart from outside uses up none of a project's attempts.
+        if task.value.outsideStop == .interrupted,
+            task.value.template.value.serviceAnnotations.isProject
+        {
+            return .again(at: start(of: task), restarts: task.value.restarts, .ended)
+        }
         let next = successor(of: task)
         if policy.attemptsMax > 0, next.restarts > policy.attemptsMax,
             !hasWindow || attempts(in: place).count >= policy.attemptsMax

@@ -14,7 +14,11 @@ extension TaskRun {
             return nil
         }
         if container.isUnseen || pause.isUnseen { return look }
-        if end == nil { judge(rules) }
+        if end == nil {
+            if awaitsRestart(at: now) { return look }
+            judge(rules)
+            explainEnd(at: now)
+        }
         return end == nil
             ? stepForward(at: now, rules) : stepToEnd(at: now, rules, isLeaving: isLeaving)
     }

@@ -49,6 +49,8 @@ struct TaskRun {
         var holder: Int32?
         /// Until then it stays withdrawn for a successor whose container is being created.
         var yieldsUntil = Moment.zero
+        /// What an exit means until then.
+        var stop: (kind: OutsideStop, until: Moment)?
         /// Since when it could be stopped, and the time of its `TaskDrain`.
         var drain: (since: Moment?, milliseconds: UInt64) = (nil, 0)
     }

@@ -25,6 +25,8 @@ extension Work {
         case isolated(Bool)
         /// All tasks that serve for a while before they stop.
         case drains([TaskDrain])
+        /// Someone sends a signal to a task's container.
+        case stopping(TaskID, OutsideStop)
         /// All services on which `waggle.ready=started` acts; it comes before their tasks.
         case earlyStarts([ServiceID: EarlyStart])
         /// The answer to `drain`; `isConfirmed` is false if some nodes could not be asked.

@@ -140,6 +140,7 @@ package struct Work: ~Copyable, Engine {
             let end = now.advanced(milliseconds: rules.drainMilliseconds)
             idleUntil = isIsolated ? .distantFuture : end
         case .drains(let all): follow(all)
+        case .stopping(let id, let kind): runs[id]?.noteStop(kind, at: now, rules)
         case .earlyStarts(let all):
             if all != rules.earlyStarts { changed.append(contentsOf: runs.keys.sorted()) }
             rules.earlyStarts = all

@@ -125,6 +125,8 @@ package struct ContainerSight: Hashable, Sendable {
     package var state: State
     /// Whether its restart policy has failed to start it, since its `PauseContainer` was stopped.
     package var isDue = false
+    /// Whether it has exited, and was started before the engine or the machine last was.
+    package var predatesEngine = false
 
     package init(id: String, state: State) {
         self.id = id

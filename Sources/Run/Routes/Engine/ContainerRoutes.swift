@@ -124,6 +124,12 @@ final class ContainerRoutes: Sendable {
             if let reply = try await standalone?.start(container, request) { return reply }
             return try await start(container, request, proxy)
         case .container(let name, .stop), .container(let name, .remove):
+            // podman has no event before the exit.
+            if let agent = swarm.parts?.agent, agent.engine?.isPodman == true,
+                let task = await proxy.inspect(name).flatMap(swarm.containers.task)
+            {
+                agent.noteStop(of: task.id, .stopped)
+            }
             return await standalone?.change(name, request, isRenaming: false)
         case .container(let name, .rename):
             return await standalone?.change(name, request, isRenaming: true)
@@ -147,7 +153,7 @@ final class ContainerRoutes: Sendable {
     ) async throws(DockerFault) -> DockerReply? {
         let isRunning = container["State"]?["Running"] == true
         if isRunning, case .container(_, .start) = request.route { return nil }
-        guard swarm.containers.isTask(container) else {
+        guard let task = swarm.containers.task(of: container) else {
             guard let network = GateLabel(of: container)?.network else { return nil }
             throw DockerFault(
                 404,
@@ -161,6 +167,7 @@ final class ContainerRoutes: Sendable {
                 "a task is started only once; use \"docker service update --force\""
             )
         }
+        swarm.parts?.agent?.noteStop(of: task.id, .interrupted)
         // Its service replaces the task.
         return await proxy.send(request.with(action: "stop"))
     }
