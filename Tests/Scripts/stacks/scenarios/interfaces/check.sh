@@ -1,0 +1,50 @@
+# shellcheck shell=bash
+# A project's task has one address, is reachable before it is healthy, and comes back after a restart.
+declare work
+
+inside() { docker exec "shop_$1.1" sh -c "$2"; }
+interfaces() { inside "$1" 'cd /sys/class/net && echo eth*'; }
+container() { on 2 ps -q --filter "name=shop_$1"; }
+is_replaced() { container "$1" | grep -v "$2"; }
+routers() { ls /run/netns; }
+serves() {
+    for n in 1 2; do
+        "$1" "node$n answers, and the task sees the client" prints '^192.0.2.254$' get "http://192.0.2.$n:8080/cgi-bin/client"
+    done
+    "$1" "a caller has its name's address" prints "^$left$" inside left 'timeout 2 wget -qO- http://web/cgi-bin/client'
+    "$1" "the task has a way out" inside web 'ping -c 1 -W 2 192.0.2.254'
+}
+
+check "members that wait for each other are deployed" waggle_on 1 deploy -p shop
+check "a task with a published port has one interface" prints '^eth0$' interfaces web
+check "which has the default route" prints '^default .* dev eth0' inside web 'ip route'
+check "a task on two networks has two" prints '^eth0 eth1$' interfaces right
+check "the file's own label keeps the gateway's interface" prints '^eth0 eth1$' interfaces plain
+left=$(docker service inspect -f '{{(index .Endpoint.VirtualIPs 0).Addr}}' shop_left | cut -d/ -f1)
+serves check
+check "that address has the container's name" prints 'shop-left-1' inside web "nslookup $left"
+check "another network does not reach the task" not inside stranger "ping -c 1 -W 1 $(inside web 'hostname -i')"
+
+tasks=$(docker stack ps -q shop)
+check "the same file is deployed again" waggle_on 1 deploy -p shop
+kill_daemon 2
+start_daemon 2
+serves eventually
+check "neither that nor the daemon's restart replaces a task" test "$tasks" = "$(docker stack ps -q shop)"
+
+old=$(container server)
+check "a server is restarted" on 2 restart "$old"
+eventually "it comes back" is_replaced server "$old"
+old=$(container server)
+echo stop >> "$work/2/orders"
+eventually "the engine stops" not on 2 ps
+echo start >> "$work/2/orders"
+eventually "the server comes back with the engine" is_replaced server "$old"
+serves eventually
+check "a task with restart: no stays down" not prints . container once
+check "the server is stopped" on 2 stop "$(container server)"
+eventually "which is a problem" refuses 'shop_server.*stopped from outside' waggle_on 1 doctor
+
+check "the tasks have routers" prints router- routers
+check "the project is removed" docker stack rm shop
+eventually "no router is left" not prints router- routers
