@@ -40,6 +40,23 @@ struct EarlierStateTests {
         }
     }
 
+    @Test("stored checks and drains stay, and a stored join is carried out")
+    func checksAndJoin() async throws {
+        let text = #"{"engine": null, "gossip": {"bind": "127.77.0.19:7946"}}"#
+        try await withNode(.init(configuration: text, hasGossip: true)) { seed in
+            try await withNode(isUp: false) { node in
+                let fixture = Repository.root.appending(path: "fixtures/state/19").path
+                try FileManager.default.copyItem(atPath: fixture, toPath: node.stateDirectory)
+                try await node.up()
+                let checks = try await node.look("endpoints").list.map { $0["check"].text }
+                #expect(checks == ["http:8080/health", "tcp:8080"])
+                let rows = try await node.require("endpoint ls").split(separator: "\n")
+                #expect(rows.filter { $0.contains("drained") }.map { $0.prefix(4) } == ["api2"])
+                #expect(try await eventually { try await seed.look("members").list.count == 2 })
+            }
+        }
+    }
+
     @Test("a stored endpoint keeps its wildcard alias")
     func wildcard() async throws {
         try await withNode(isUp: false) { node in
