@@ -9,6 +9,7 @@ extension LocalContainers {
     private struct Description {
         var mode: String?
         var networks: [JSONMember] = []
+        var labels: [JSONMember] = []
         /// Nil if the engine publishes them.
         var ports: ContainerPorts?
     }
@@ -46,6 +47,7 @@ extension LocalContainers {
         own.ports?.exposed += exposed
         let ports = own.ports?.listed ?? (pause ?? container)["Ports"]
         container["Ports"] = isRunning ? ports : []
+        for label in own.labels { container["Labels"]?[label.key] = label.value }
         container["NetworkSettings"] = ["Networks": .object(own.networks)]
         if let mode = own.mode { container["HostConfig"]?["NetworkMode"] = .string(mode) }
         return container
@@ -68,6 +70,7 @@ extension LocalContainers {
         settings["Networks"] = .object(own.networks)
         if let mode = own.mode { host["NetworkMode"] = .string(mode) }
         if let task = task(of: container) { host["PortBindings"] = task.portBindings }
+        for label in own.labels { config["Labels"]?[label.key] = label.value }
         container["Config"] = config
         container["HostConfig"] = host
         container["NetworkSettings"] = settings
@@ -98,13 +101,19 @@ extension LocalContainers {
         var own = Description()
         if let task = task(of: container) {
             own.mode = assignment.isOnHost(task) ? "host" : "bridge"
-            own.ports = ContainerPorts()
+            let project = ProjectContainer(task, in: assignment)
+            own.labels = project?.labels ?? []
+            own.ports = ContainerPorts(exposed: project?.exposed ?? [])
             for port in task.status.ports {
                 own.ports?.published[port.onNode] = UInt16(clamping: port.target)
             }
             let hostname = container["Config"]?["Hostname"]?.stringValue ?? ""
             for place in task.attachments {
                 guard let name = assignment.networks[place.network]?.name else { continue }
+                // A proxy takes the first network, and is not on that of the routing mesh.
+                if project != nil, assignment.networks[place.network]?.spec.isIngress == true {
+                    continue
+                }
                 var endpoint = Self.endpoint(
                     "\(place.network)",
                     isRunning ? place : nil,

@@ -210,6 +210,8 @@ package struct ServiceAddresses: Hashable, Sendable {
     /// Whether a node with healthy tasks sends new connections only to those.
     package var prefersLocal = false
     package var earlyStart: EarlyStart?
+    /// The label `waggle.project.expose`, which changes without new tasks.
+    package var exposed = ""
 
     package init(id: ServiceID, virtualIPs: [Endpoint.VirtualIP]) {
         self.id = id
@@ -228,6 +230,7 @@ package struct ServiceAddresses: Hashable, Sendable {
         }
         limits = service.spec.annotations.portLimits
         earlyStart = EarlyStart(service.spec)
+        exposed = service.spec.annotations.labels[ServiceLabel.projectExpose] ?? ""
         prefersLocal = service.spec.annotations.labels[ServiceLabel.balance] == "local"
     }
 

@@ -4,7 +4,7 @@ extension ServiceSpec {
         var same = self
         for key in [
             ServiceLabel.sharesVolumes, ServiceLabel.pulledBuilds, ServiceLabel.projectService,
-            ServiceLabel.projectContainer,
+            ServiceLabel.projectContainer, ServiceLabel.projectExpose,
         ] {
             same.annotations.labels[key] = other.annotations.labels[key]
         }

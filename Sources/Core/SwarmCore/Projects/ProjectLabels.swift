@@ -10,6 +10,8 @@ extension ServiceLabel {
     package static let projectService = projectPrefix + "service"
     /// Its `container_name`.
     package static let projectContainer = projectPrefix + "container"
+    /// The entries of its `expose`, with commas between them.
+    package static let projectExpose = projectPrefix + "expose"
     /// The `ImageBuild`s of an image that nodes pull, which the API adds and hides.
     package static let pulledBuilds = projectPrefix + "builds"
 }

@@ -225,6 +225,7 @@ extension ServiceAddresses: WireMessage {
         coder.messages(5, &limits)
         coder.flag(6, &prefersLocal)
         coder.message(7, &earlyStart)
+        coder.text(8, &exposed)
         ports = open + closed
     }
 }

@@ -102,7 +102,7 @@ extension ServiceMapping {
             return keys.tell(
                 .note,
                 "volumes",
-                "Docker's socket controls the whole swarm, and shows tasks, whose names and labels are not Compose's"
+                "Docker's socket controls the whole swarm, and shows tasks, whose names are not Compose's"
             )
         }
         guard found == .missing else { return }

@@ -24,6 +24,8 @@ left=$(docker service inspect -f '{{(index .Endpoint.VirtualIPs 0).Addr}}' shop_
 serves check
 check "that address has the container's name" prints 'shop-left-1' inside web "nslookup $left"
 check "another network does not reach the task" not inside stranger "ping -c 1 -W 1 $(inside web 'hostname -i')"
+check "a proxy sees the task as it would under Compose" prints '^web shop_default 80/tcp, 90-91/tcp$' \
+    on 2 ps -f name=shop_web --format '{{.Label "com.docker.compose.service"}} {{.Networks}} {{.Ports}}'
 
 tasks=$(docker stack ps -q shop)
 check "the same file is deployed again" waggle_on 1 deploy -p shop

@@ -25,6 +25,7 @@ services:
         chmod +x /www/cgi-bin/client
         exec httpd -f -h /www -p $$(hostname -i):80
     ports: ['8080:80']
+    expose: [90-91]
     deploy: *second
   left: {<<: *member, environment: {PEER: right}, deploy: *first}
   right: {<<: *member, environment: {PEER: left}, deploy: *second, networks: [default, other]}
