@@ -34,6 +34,44 @@ final class StackTests {
         "deploy": {"resources": {"limits": {"cpus": 1}}, "placement": {}, "restart_policy": {}, "update_config": {"delay": "1s"}}
         """#
 
+    @Test(
+        "only a new service without other ties goes to the node of a proxy on its network",
+        arguments: ["new", "followed", "running", "data", "placed", "routed"]
+    )
+    func proxy(kind: String) throws {
+        around.hostnames = ["n1": "one", "n2": "two"]
+        around.networks = [["Name": "edge", "Id": "e", "Scope": "swarm"]]
+        project["networks"] = ["default": ["name": "edge", "external": true]]
+        let template: JSONValue = [
+            "Networks": [["Target": "e"]],
+            "ContainerSpec": ["Mounts": [["Type": "bind", "Source": "/run/docker.sock"]]],
+        ]
+        around.services = [
+            DeployedService([
+                "Spec": [
+                    "Name": "edge_proxy", "Labels": ["waggle.project.node": "n2"],
+                    "TaskTemplate": template,
+                ]
+            ])
+        ]
+        try add("web", #""volumes": [{"type": "volume", "source": "data", "target": "/d"}]"#)
+        var old: JSONValue = ["Name": "shop_web", "Labels": ["com.docker.stack.namespace": "shop"]]
+        if kind == "followed" {
+            old["TaskTemplate"] = ["Placement": ["Constraints": ["node.id==n2"]]]
+        }
+        switch kind {
+        case "followed", "running": around.services.append(DeployedService(["Spec": old]))
+        case "data": around.homes = ["shop_data": ["one"]]
+        case "placed":
+            try add("web", #""deploy": {"placement": {"constraints": ["node.role==manager"]}}"#)
+        case "routed": try add("web", #""deploy": {"labels": {"traefik.enable": "true"}}"#)
+        default: break
+        }
+        #expect(stack.text().contains("node.id==n2") == ["new", "followed"].contains(kind))
+        let isAdvised = stack.remarks.contains { "\($0)".contains("[node.hostname==two]") }
+        #expect(isAdvised == ["running", "data", "placed"].contains(kind))
+    }
+
     /// Copies of a document, in each of which one value is changed.
     private func variants(
         of json: JSONValue,

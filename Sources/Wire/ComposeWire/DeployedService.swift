@@ -41,6 +41,15 @@ package struct DeployedService: Sendable {
         return spec["Mode"].members.first.flatMap { modes[$0.key] } ?? "replicated"
     }
 
+    /// The node of a project's service that mounts Docker's socket, and so sees only the tasks there.
+    package var socketNode: String? {
+        mounts("bind").contains(where: \.source.isEngineSocket) ? label(Self.nodeLabel) : nil
+    }
+
+    var networkIDs: [String] {
+        (spec["TaskTemplate"]?["Networks"]).elements.map { $0["Target"].text }
+    }
+
     func mounts(_ type: String) -> [(source: String, target: String)] {
         container["Mounts"].elements.filter { $0["Type"].text == type }.map {
             ($0["Source"].text, $0["Target"].text)

@@ -46,6 +46,8 @@ package struct Surroundings: Sendable {
     package var services: [DeployedService] = []
     /// By the ids of the swarm's nodes.
     package var hostnames: [String: String] = [:]
+    /// The hostnames of the nodes with each volume's data; read only if a service mounts Docker's socket.
+    package var homes: [String: Set<String>] = [:]
 
     /// An empty machine in an empty swarm.
     package init(node: String, folder: String) { (self.node, self.folder) = (node, folder) }

@@ -40,6 +40,12 @@ extension Surroundings {
         for node in try await daemon.nodes() { hostnames[node.id] = node.description.hostname }
         self.networks = try await networks.map(\.json)
         self.containers = try await containers.fields()
+        guard services.contains(where: { $0.socketNode != nil }) else { return }
+        for home in try await daemon.swarm("volumes").arrayValue ?? [] {
+            for volume in [String](reading: home["volumes"]) {
+                homes[volume, default: []].insert(home["node"]?.stringValue ?? "")
+            }
+        }
     }
 
     /// Reads the paths, volumes and images that a project names.
@@ -102,12 +108,12 @@ extension LocalAPI {
     }
 
     /// A document of Waggle's own routes for the swarm.
-    func swarm(_ route: String, _ parameter: APIRequest.Parameter) async throws -> JSONValue {
+    func swarm(_ route: String, _ query: APIRequest.Parameter...) async throws -> JSONValue {
         let response = try await client.send(
             APIRequest(
                 method: "GET",
                 path: WaggleRoute.prefix + ["swarm", route],
-                query: [parameter]
+                query: query
             )
         )
         if response.status == 404 { throw CommandFailure.oldDaemon(in: "") }

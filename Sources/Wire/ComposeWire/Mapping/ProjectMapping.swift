@@ -43,6 +43,7 @@ final class ProjectMapping {
         for service in all { service.mapLinks(among: all) }
         for service in all { service.mapDependencies(among: all) }
         spreadTies(among: all)
+        ProxyPlacement(services: all, project: self).apply()
         for service in all {
             if let twin = all.first(where: {
                 $0 !== service && $0.fullName.lowercased() == service.fullName.lowercased()

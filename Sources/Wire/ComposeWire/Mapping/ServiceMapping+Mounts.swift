@@ -97,7 +97,7 @@ extension ServiceMapping {
         if case .file = found, ["/etc/localtime", "/etc/timezone"].contains(path) { return }
         if found != .missing, path.hasPrefix("/usr/share/zoneinfo") { return }
         tie("it mounts \(path)")
-        if ["/docker.sock", "/podman.sock", "/waggle.sock"].contains(where: path.hasSuffix) {
+        if path.isEngineSocket {
             hasDockerSocket = true
             return keys.tell(
                 .note,
