@@ -21,6 +21,8 @@ package struct Stack: Sendable {
 
     package let services: [Service]
     package let remarks: [Remark]
+    /// The notes for the services that are deployed for the first time.
+    package let differences: [String]
     /// The secrets and configs that the project has no files for.
     package let contents: [(path: String, text: String)]
     private let document: JSONValue
@@ -31,6 +33,7 @@ package struct Stack: Sendable {
         let all = mapping.mapServices()
         mapping.checkOwner()
         mapping.checkContainers()
+        differences = Differences.lines(for: all)
         var seen: Set<Remark> = []
         remarks = mapping.keys.remarks.filter { seen.insert($0).inserted }
         (services, contents, document) = (all.map(\.summary), mapping.contents, mapping.stack)

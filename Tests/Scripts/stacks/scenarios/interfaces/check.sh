@@ -16,6 +16,8 @@ serves() {
 }
 
 check "members that wait for each other are deployed" waggle_on 1 deploy -p shop
+cp "$work/output" "$work/first"
+check "one note names all that run again" grep '^note: left, plain, right, server, stranger, web: without restart' "$work/first"
 check "a task with a published port has one interface" prints '^eth0$' interfaces web
 check "which has the default route" prints '^default .* dev eth0' inside web 'ip route'
 check "a task on two networks has two" prints '^eth0 eth1$' interfaces right
@@ -29,6 +31,8 @@ check "a proxy sees the task as it would under Compose" prints '^web shop_defaul
 
 tasks=$(docker stack ps -q shop)
 check "the same file is deployed again" waggle_on 1 deploy -p shop
+cp "$work/output" "$work/second"
+check "without those notes" not grep note: "$work/second"
 kill_daemon 2
 start_daemon 2
 serves eventually

@@ -1,0 +1,37 @@
+import JSONWire
+
+/// What differs from Compose for services whose keys are all supported.
+enum Differences {
+    /// One line for each difference, with all new services that it concerns.
+    static func lines(for services: [ServiceMapping]) -> [String] {
+        func line(_ text: String, if applies: (ServiceMapping) -> Bool) -> String? {
+            let names = services.filter { $0.old == nil && applies($0) }.map(\.name)
+            return names.isEmpty ? nil : "\(names.joined(separator: ", ")): \(text)"
+        }
+        return [
+            line(
+                "a restart or reboot starts a new container, so keep files that have to last in volumes"
+            ) {
+                $0.restarts && !$0.json["read_only"].isSet
+            },
+            line("without restart, a command that fails runs again; restart: \"no\" runs it once") {
+                $0.restarts && !$0.keys.json["restart"].isSet
+                    && !$0.deploy.json["restart_policy"].isSet
+            },
+            line(
+                "the name has one virtual IP; deploy: endpoint_mode: dnsrr gives it each replica's address"
+            ) {
+                $0.replicas > 1 && !$0.deploy.json["endpoint_mode"].isSet && !$0.json["ports"].isSet
+            },
+            line("a config with content is read-only; let the program change a copy") { service in
+                service.keys.json["configs"].elements.contains {
+                    (service.shared.project.json["configs"]?[$0["source"].text]?["content"]).isSet
+                }
+            },
+        ].compactMap(\.self)
+    }
+}
+
+extension ServiceMapping {
+    fileprivate var restarts: Bool { json["deploy"]?["restart_policy"]?["condition"] != "none" }
+}
