@@ -13,7 +13,7 @@ export GATEWAY_KEY LAPTOP
 
 # `way` is compose or waggle.
 inside() { if [ "$way" = compose ]; then docker exec "apps-$1-1" sh -ec "$2"; else docker exec "apps_$1.1" sh -ec "$2"; fi; }
-up() { if [ "$way" = compose ]; then docker compose up -d; else waggle_on 1 deploy; fi; }
+up() { if [ "$way" = compose ]; then docker compose -f "$1" up -d; else waggle_on 1 deploy -f "$1"; fi; }
 s3() { get --aws-sigv4 aws:amz:us-east-1:s3 -u minioadmin:minioadmin -H x-amz-content-sha256:UNSIGNED-PAYLOAD "${@:2}" "http://192.0.2.1:9000/$1"; }
 stores_object() { { s3 files -I || s3 files -X PUT; } && s3 files/a -X PUT -d "$1" && prints "$1" s3 files/a; }
 shares_silence() {
@@ -35,6 +35,7 @@ serve() {
         inside client "python -c \"import pymongo; pymongo.MongoClient('mongo', replicaSet='rs', timeoutMS=3000).a.b.insert_one({})\""
     eventually "$mark: RabbitMQ has both members" inside rabbit1 '/usr/lib/rabbitmq/bin/rabbitmqctl await_online_nodes 2 -t 10'
     eventually "$mark: the Alertmanagers share a silence" shares_silence "$mark"
+    eventually "$mark: Traefik routes by its default rule" prints ^root: get -H 'Host: site-apps' http://192.0.2.1:8082/passwd
     eventually "$mark: nginx trusts its proxy" prints '^192.0.2.254$' get http://192.0.2.1:8081
     eventually "$mark: dnsmasq answers on eth0" prints '^192.0.2.77$' dig +short +time=1 -p 5353 @192.0.2.1 nas.lan
     eventually "$mark: the WireGuard gateway forwards" through_vpn
@@ -48,15 +49,16 @@ serve() {
 
 for way in ${WAYS:-compose waggle}; do
     export VERSION=1
-    check "$way starts the programs" up
+    check "$way starts the proxy" up edge.yaml
+    check "and the other programs" up compose.yaml
     serve first
-    for service in node minio3 zoo2 mongo rabbit2 alerts2 nginx dnsmasq gateway etcd2 replica nats2 mosquitto rsync; do
+    for service in node minio3 zoo2 mongo rabbit2 alerts2 site nginx dnsmasq gateway etcd2 replica nats2 mosquitto rsync; do
         # The command may end with its container.
         inside "$service" 'kill -9 -1' || [ $? = 137 ]
     done
     serve killed
     VERSION=2
-    check "$way replaces them" up
+    check "$way replaces them" up compose.yaml
     serve changed
-    [ "$way" = waggle ] || check "Compose removes them" docker compose down --volumes
+    [ "$way" = waggle ] || for file in compose edge; do check "Compose removes them" docker compose -f "$file.yaml" down --volumes; done
 done

@@ -75,8 +75,10 @@ services:
   nats2: {<<: *second, command: 'nats-server --cluster_name c --cluster nats://0.0.0.0:6222 --routes nats://nats1:6222'}
   mosquitto: {<<: *second, command: mosquitto -c /mosquitto, configs: [mosquitto], ports: ['1883:1883']}
   rsync: {<<: *second, command: rsync --daemon --no-detach --config /rsync, configs: [rsync]}
+  site: {<<: *app, command: busybox httpd -f -h /etc, expose: [80], networks: [edge], labels: {traefik.enable: true, version: '${VERSION}'}}
   client: {<<: *first, command: sleep infinity}
 
+networks: {edge: {name: edge_default, external: true}}
 volumes: {minio1: {}, minio2: {}, minio3: {}, minio4: {}, zoo1: {}, zoo2: {}, mongo: {}, rabbit1: {}, rabbit2: {}, etcd1: {}, etcd2: {}}
 configs:
   zoo:
