@@ -127,13 +127,14 @@ struct SessionFrameTests {
     @Test("a task goes to a node without what only managers use, and with one shared template")
     func lean() throws {
         var change = try SessionSamples.change()
+        // A node keeps an unhealthy task once its restarts are used up.
+        for place in change.tasks.indices { change.tasks[place].restarts = 7 }
         let expected = change
         var full = TaskTemplate(Full.serviceSpec("web"))
         full.endpoint = expected.tasks[0].template.value.endpoint
         let template = Shared(full)
         for place in change.tasks.indices {
             change.tasks[place].template = template
-            change.tasks[place].restarts = 7
             change.tasks[place].desiredAt = SessionSamples.time
             change.tasks[place].status.appliedAt = SessionSamples.time
             change.tasks[place].reason = Reason(.unknown, "why", since: SessionSamples.time)

@@ -153,10 +153,14 @@ enum SessionSamples {
         addresses.ports.append(PortConfig(target: 5432, published: 5432))
         addresses.limits = [PortLimit(port: 5432, blocks: [block])]
         addresses.prefersLocal = true
+        addresses.earlyStart = EarlyStart()
+        addresses.earlyStart?.restartsMax = 3
+        addresses.exposed = "80,53/udp"
         change.services = [addresses]
         var (names, service) = (NetworkNames(network: network), ServiceNames(id: addresses.id))
         (service.name, service.aliases, service.stack) = ("shop_web", ["web"], "shop")
         service.virtualIPs = [virtual]
+        (service.isSingle, service.reverseName) = (true, "shop-web-1")
         (names.isComplete, names.services) = (true, [service])
         change.names = [names]
         var peer = NodePeer(address: "10.9.0.2")
