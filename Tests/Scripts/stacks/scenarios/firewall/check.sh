@@ -12,6 +12,7 @@ for n in 1 2; do
     mesh=$([ "$n" = 1 ] && echo ingress || echo host)
     client=(docker -H "${hosts[n - 1]}")
     create=("${client[@]}" service create -d --no-resolve-image --stop-signal KILL --restart-delay 0s --network shop)
+    [ -z "${INTERFACES:-}" ] || create+=(--label "waggle.interfaces=$INTERFACES")
     check "node$n has a swarm" "${client[@]}" swarm init --advertise-addr "192.0.2.$n"
     check "and a network" "${client[@]}" network create -d overlay --attachable shop
     check "a port in host mode" "${create[@]}" --name host -p mode=host,published=3000,target=80 "${serve[@]}" 80

@@ -31,7 +31,7 @@ docker network create -d overlay --internal closed > /dev/null
 check "an IPv6 subnet gets a warning" prints 'fd00:7::/64 has no effect' curl -s --unix-socket "$work/1/waggle.sock" http://waggle/networks/create \
     --json '{"Name": "plain", "Driver": "overlay", "IPAM": {"Config": [{"Subnet": "10.9.0.0/24"}, {"Subnet": "fd00:7::/64"}]}}'
 create() {
-    check "$1 is created" docker service create -d --no-resolve-image --stop-signal KILL --name "$1" \
+    check "$1 is created" docker service create -d --no-resolve-image --stop-signal KILL --name "$1" ${INTERFACES:+"--label=waggle.interfaces=$INTERFACES"} \
         --constraint "node.hostname==node$2" "${@:3}" box:1 busybox httpd -f -h /
 }
 create web1 1 --network plain --network secret
