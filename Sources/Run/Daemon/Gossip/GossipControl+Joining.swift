@@ -29,7 +29,7 @@ extension GossipControl {
             bound == before || bound.address.isLoopback || hasKeys
             ? nil
             : "\(bound) is now open without keys, so anyone who reaches it can announce names; see 'waggle keys add'"
-        // The first node of a cluster has nobody to wait for.
+        // The first node of a cluster has no other member to wait for.
         let others = zip(seeds, peers).filter { _, addresses in !addresses.allSatisfy(service.isOwn)
         }.map(\.0)
         switch others.isEmpty ? .joined(seeds[0]) : await service.join(others) {

@@ -142,6 +142,7 @@ actor GossipControl {
     private func retryStart() {
         retry?.cancel()
         retry = Task {
+            // A start also fails on a port that is in use, and no event says when that is free.
             try await Task.sleep(for: Self.retryPause)
             try await inTurn { if $0.service == nil, $0.isOutside { await $0.restore() } }
         }
