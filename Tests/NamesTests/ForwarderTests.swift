@@ -184,6 +184,48 @@ struct ForwarderTests {
         #expect(bench.sent.last?.upstream == Bench.upstream(1))
     }
 
+    @Test(
+        "an upstream that was down comes first again, although the other one is faster",
+        arguments: [true, false]
+    )
+    func slowRecovery(isBack: Bool) throws {
+        var bench = Bench()
+        for number in 0..<3 {
+            bench.ask(try Bench.question(Bench.group(2), "h\(number).example"))
+            bench.handle(.unreachable(attempt: try #require(bench.sent.last).number))
+            bench.handle(.reply(attempt: try #require(bench.sent.last).number, Bench.answer()))
+        }
+        bench.advance(milliseconds: 1001)
+        let client = bench.ask(try Bench.question(Bench.group(2), "probe.example"))
+        bench.handle(.reply(attempt: bench.sent[6].number, Bench.answer()))
+        #expect(bench.answers[client] != nil)
+        bench.advance(milliseconds: 20)
+        if isBack { bench.handle(.reply(attempt: bench.sent[7].number, Bench.answer())) }
+        bench.advance(milliseconds: 1500)
+        let (open, closed, sent) = (
+            bench.forwarder.inFlight, bench.closed.sorted(), bench.sent.map(\.number)
+        )
+        #expect(open == 0 && closed == sent)
+        bench.ask(try Bench.question(Bench.group(2), "next.example"))
+        #expect(bench.sent[8].upstream == Bench.upstream(isBack ? 1 : 2))
+    }
+
+    @Test("a denial in place of an engine's resolver is not cached", arguments: [true, false])
+    func denialBehindEngine(isEngines: Bool) throws {
+        var bench = Bench()
+        var first = Bench.upstream(1, publicly: false)
+        first.isEngines = isEngines
+        let question = try Bench.question(
+            UpstreamGroup(id: 1, upstreams: [first, Bench.upstream(2)]),
+            "db"
+        )
+        bench.ask(question)
+        bench.handle(.unreachable(attempt: bench.sent[0].number))
+        bench.handle(.reply(attempt: bench.sent[1].number, Bench.denial))
+        let isCached = bench.cached(question)?.isStale == false
+        #expect(isCached != isEngines)
+    }
+
     @Test("a query that comes back to us ends as a loop")
     func looped() throws {
         var bench = Bench()

@@ -38,7 +38,7 @@ extension Forwarder {
         /// A denial that is held back until the upstreams listed before its sender have had time
         /// to reply.
         var denial: (reply: UpstreamReply, upstream: Upstream)?
-        /// Whether the cache was flushed since the exchange began; its reply may be outdated.
+        /// Whether its reply stays out of the cache: that was flushed since, or has the answer already.
         var isOutdated = false
         var sawReply = false
         var isLooped = false
@@ -63,7 +63,7 @@ extension Forwarder {
     }
 
     struct OpenAttempt {
-        let exchange: Exchange
+        var exchange: Exchange
         let upstream: Upstream
         let transport: Transport
         let hasEDNS: Bool

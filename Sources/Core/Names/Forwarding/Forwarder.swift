@@ -337,6 +337,26 @@ package struct Forwarder: ~Copyable, Engine {
 
     // MARK: Ending exchanges
 
+    /// Gives an open probe an exchange of its own, so that a slower upstream can recover too.
+    private mutating func detachProbe(of exchange: Exchange, at now: Moment) {
+        guard let place = exchange.open.firstIndex(where: { attempts[$0]?.isProbe == true }),
+            var probe = attempts[exchange.open[place]]
+        else { return }
+        let attempt = exchange.open.remove(at: place)
+        let own = Exchange(exchange.question)
+        nextNumber += 1
+        own.begin(exchange.question, number: nextNumber, at: now)
+        own.open = [attempt]
+        own.asked = Self.attemptsMax
+        own.isOutdated = true
+        probe.exchange = own
+        attempts.set(attempt, to: probe)
+        exchanges.set(own.number, to: own)
+        addLoad(1, to: own.question.sandbox)
+        let limit = now.advanced(milliseconds: UpstreamHealth.waitMillisecondsMax)
+        ends.insert(Timer(moment: limit, subject: own.number, reason: .exchangeOver))
+    }
+
     /// An attempt failed: asks the next upstream, or gives up when none is left.
     mutating func moveOn(_ exchange: Exchange, at now: Moment) {
         // A held denial may have waited for this attempt.
@@ -354,6 +374,7 @@ package struct Forwarder: ~Copyable, Engine {
         of upstream: Upstream,
         at now: Moment
     ) {
+        detachProbe(of: exchange, at: now)
         end(exchange, at: now)
         if !exchange.isOutdated, reply.lifetimeSeconds > 0 || !cache.isEmpty {
             key.load(exchange.question.name)
@@ -361,7 +382,8 @@ package struct Forwarder: ~Copyable, Engine {
                 key,
                 exchange.question.selector,
                 reply,
-                secondsMax: !upstream.isCached ? 0 : upstream.isStub ? limits.stubSeconds : .max,
+                secondsMax: !exchange.question.group.caches(upstream)
+                    ? 0 : upstream.isStub ? limits.stubSeconds : .max,
                 name: exchange.question.name,
                 at: now
             )

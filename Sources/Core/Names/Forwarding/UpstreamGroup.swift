@@ -74,4 +74,9 @@ package final class UpstreamGroup: Sendable {
         self.id = id
         self.upstreams = upstreams
     }
+
+    /// A reply in place of an engine's resolver would hide that resolver's names while it is cached.
+    func caches(_ sender: Upstream) -> Bool {
+        sender.isCached && upstreams.prefix { $0 != sender }.allSatisfy(\.isCached)
+    }
 }

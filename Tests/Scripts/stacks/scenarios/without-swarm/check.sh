@@ -86,18 +86,16 @@ restart 1
 check "also after a restart" finds 1 podman same www.example.net 198.51.100.253
 check "it joins another network" shows 1 'podman network connect front same'
 eventually "and still asks Waggle first" shows 1 'podman exec same grep -m1 ^nameserver /etc/resolv.conf' 'nameserver 127.0.0.11'
-# podman's resolver reloads at each change. A signal makes sure that it has read the last one.
-podman_has() {
-    shows 1 'podman exec same nslookup -type=a near. 10.89.1.1' "Address: $1" && return
-    kill -HUP "$(cat /run/containers/networks/aardvark-dns/aardvark.pid)"
-    return 1
-}
 for host in 50 51; do
     check "a neighbour without annotations starts" \
         shows 1 "podman rm -fi -t 0 near; podman run -d --name near --network front --ip 10.89.1.$host busybox sleep 9999"
-    eventually "podman's resolver has its address" podman_has "10.89.1.$host"
-    eventually "and so has the container's" finds 1 podman same near "10.89.1.$host"
+    eventually "the container finds it by podman's resolver" finds 1 podman same near "10.89.1.$host"
 done
+resolver=$(cat /run/containers/networks/aardvark-dns/aardvark.pid)
+kill -STOP "$resolver"
+for name in near a b c; do shows 1 "podman exec same nslookup -type=a $name." > /dev/null 2>&1 || true; done
+kill -CONT "$resolver"
+eventually "and again after that resolver has hung" finds 1 podman same near 10.89.1.51
 check "it leaves its first network" shows 1 'podman network disconnect podman same'
 eventually "its name follows on the other node" finds 2 podman same same1 '10.89.1.[0-9]+'
 check "which ends the problem" is_well 1
