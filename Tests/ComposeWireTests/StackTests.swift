@@ -139,6 +139,23 @@ final class StackTests {
         #expect(stops == ["service b platform"])
     }
 
+    @Test("the client's proxies and a missing health check get one line each")
+    func differences() throws {
+        around.options.hasProxies = true
+        around.images["app:1"] = ["Id": "sha256:1", "RepoDigests": []]
+        try add("db", #""restart": "no""#)
+        try add("cache", #""restart": "no", "healthcheck": {"test": ["CMD", "true"]}"#)
+        try add(
+            "web",
+            #""restart": "no", "environment": {"http_proxy": "p"}, "depends_on": {"db": {"condition": "service_healthy"}, "cache": {"condition": "service_healthy"}}"#
+        )
+        #expect(
+            stack.differences.map { $0.prefix(22) } == [
+                "db, cache: the proxies", "db: without a healthch",
+            ]
+        )
+    }
+
     @Test("all refusals come at once")
     func refusals() throws {
         try add(

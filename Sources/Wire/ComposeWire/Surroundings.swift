@@ -11,6 +11,8 @@ package struct Surroundings: Sendable {
         package var acceptsDifference = false
         /// Whether the stack has to be valid without a build.
         package var isPlan = false
+        /// Whether the client's config.json has `proxies`, which Compose passes on to containers.
+        package var hasProxies = false
         /// The private directory for the files of `Stack.contents`.
         package var scratch = "."
     }

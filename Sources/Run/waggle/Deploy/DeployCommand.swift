@@ -73,6 +73,7 @@ struct DeployCommand: AsyncParsableCommand {
             removesOrphans: removeOrphans
         )
         if !plan { try await deploy.getImages() }
+        for line in deploy.stack.differences { Console.complain("note: \(line)") }
         var driver = DeployDriver(deploy, socket.daemon(for: "deploy"))
         let outcome = try await driver.run(plan ? .plan : detach ? .detach : .watch)
         if plan, outcome == .planned || driver.plan?.failure != nil {

@@ -27,7 +27,6 @@ struct ProjectDeploy: Sendable {
         (self.project, self.around, self.compose, self.daemon) = (project, around, compose, daemon)
         stack = Stack(project, in: around)
         try stack.check()
-        for line in stack.differences { Console.complain("note: \(line)") }
         var others = Set(around.services.filter { $0.stack == project.name }.map(\.name))
         others.subtract(stack.services.map { project.swarmName(of: $0.name) })
         if !others.isEmpty { others.subtract(try compose.allServices().map(project.swarmName)) }

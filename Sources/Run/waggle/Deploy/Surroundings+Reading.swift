@@ -2,6 +2,7 @@ import ComposeWire
 import FoundationEssentials
 import HTTPAPI
 import JSONWire
+import LinuxSystem
 
 extension Surroundings {
     /// Reads what does not depend on the project.
@@ -33,6 +34,7 @@ extension Surroundings {
             )
         }
         self.init(node: info.swarm.nodeID, folder: folder)
+        options.hasProxies = Self.clientSettings?["proxies"]?.objectValue?.isEmpty == false
         engine = (
             info.securityOptions.contains("name=selinux"), info.loggingDriver, info.architecture
         )
@@ -46,6 +48,14 @@ extension Surroundings {
                 homes[volume, default: []].insert(home["node"]?.stringValue ?? "")
             }
         }
+    }
+
+    private static var clientSettings: JSONValue? {
+        let folder =
+            Console.environment["DOCKER_CONFIG"] ?? "\(Console.environment["HOME"] ?? "")/.docker"
+        return try? JSONValue(
+            parsing: TextFile.read(path: folder + "/config.json", bytesMax: 1 << 20)
+        )
     }
 
     /// Reads the paths, volumes and images that a project names.

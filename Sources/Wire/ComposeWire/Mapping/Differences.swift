@@ -28,10 +28,33 @@ enum Differences {
                     (service.shared.project.json["configs"]?[$0["source"].text]?["content"]).isSet
                 }
             },
+            line(
+                "the proxies of the client's config.json are not passed on; set HTTP_PROXY, HTTPS_PROXY and NO_PROXY under environment"
+            ) {
+                $0.around.options.hasProxies
+                    && !$0.json["environment"].members.contains {
+                        $0.key.lowercased().hasSuffix("_proxy")
+                    }
+            },
+            line("without a healthcheck, service_healthy waits only until it runs") { service in
+                service.lacksCheck
+                    && services.contains {
+                        $0.keys.json["depends_on"]?[service.name]?["condition"] == "service_healthy"
+                    }
+            },
         ].compactMap(\.self)
     }
 }
 
 extension ServiceMapping {
+    /// False while its image is not known.
+    fileprivate var lacksCheck: Bool {
+        let check = json["healthcheck"]
+        return check?["disable"] == true
+            || image != nil
+                && (check?["test"] ?? image?["Config"]?["Healthcheck"]?["Test"]).texts.first
+                    ?? "NONE" == "NONE"
+    }
+
     fileprivate var restarts: Bool { json["deploy"]?["restart_policy"]?["condition"] != "none" }
 }
