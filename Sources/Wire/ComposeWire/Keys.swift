@@ -18,6 +18,9 @@ final class Keys {
         "use_api_socket": "mount /var/run/docker.sock",
     ]
 
+    static let ownProject =
+        "give the service a project of its own for 'docker compose', and put both on an external network from 'docker network create -d overlay --attachable'"
+
     let json: JSONValue
     private let subject: String
     private let path: String
@@ -94,7 +97,7 @@ final class Keys {
         }
         let refusals = unread.map { member in
             let advice =
-                Self.advice[member.key] ?? "remove it, or run this part with 'docker compose'"
+                Self.advice[member.key] ?? "remove it, or \(Self.ownProject)"
             return Remark(
                 kind: .refusal,
                 subject: subject,

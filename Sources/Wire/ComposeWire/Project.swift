@@ -30,8 +30,11 @@ package struct Project: Sendable {
         let binds = services.flatMap { $0.value["volumes"].elements }.filter {
             $0["type"] == "bind"
         }
+        let devices = services.flatMap { $0.value["devices"].elements }.map {
+            $0.stringValue.map { String($0.prefix { $0 != ":" }) } ?? $0["source"].text
+        }
         let all =
-            binds.map { $0["source"].text } + files.map { $0["file"].text }
+            devices + binds.map { $0["source"].text } + files.map { $0["file"].text }
             + services.compactMap { Self.dockerfile(of: $0.value["build"]) }
         return Set(all).sorted().filter { $0 != "" }
     }

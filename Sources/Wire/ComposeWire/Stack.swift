@@ -10,6 +10,8 @@ package struct Stack: Sendable {
         package var tie: String?
         /// Whether a node has to allow its devices or security options.
         package var needsPermission = false
+        /// Those of this node that it uses.
+        package var devices: [String] = []
         package var isBuilt = false
         /// The image that has to be pulled.
         package var pull: String?

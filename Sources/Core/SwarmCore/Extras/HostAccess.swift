@@ -1,5 +1,7 @@
 /// What a task needs of its node beyond the usual limits of a container, or what a node allows.
 package struct HostAccess: Hashable, Sendable {
+    static let devicesKey = "engine.devices"
+
     private let devices: [String]
     private let security: [SecurityOption]
 
@@ -21,7 +23,7 @@ package struct HostAccess: Hashable, Sendable {
         if self == HostAccess() { return nil }
         let allowed = allowed()
         if let device = devices.first(where: { !allowed.devices.contains($0) }) {
-            return "has no \(device), or its engine.devices does not allow it"
+            return "has no \(device), or its \(Self.devicesKey) does not allow it"
         }
         return SecurityOption.text(of: security.filter { !allowed.security.contains($0) }).map {
             "does not allow \($0) in engine.security of its waggle.json"

@@ -8,6 +8,8 @@ extension Deploy {
         package var tie: String?
         /// Whether a node has to allow its devices or security options.
         package var needsPermission = false
+        /// Those of this node that it uses.
+        package var devices: [String] = []
         /// How long Compose would wait for its first healthy check.
         package var checkSeconds = 0
 
@@ -15,6 +17,16 @@ extension Deploy {
         package init(_ name: String, swarmName: String) {
             self.name = name
             self.swarmName = swarmName
+        }
+
+        /// Takes the scheduler's reason, which does not know that the devices exist.
+        func refusal(_ reason: String) -> String {
+            guard !devices.isEmpty, reason.contains(HostAccess.devicesKey) else {
+                return "service \(name): \(reason)"
+                    + (tie.map { "; it has to run on this node, since \($0)" } ?? "")
+            }
+            return
+                #"service \#(name): this node does not allow its devices; add "engine": {"devices": \#(devices)} to its waggle.json, and restart Waggle"#
         }
     }
 

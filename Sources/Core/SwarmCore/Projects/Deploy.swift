@@ -83,10 +83,7 @@ package struct Deploy: Engine, Sendable {
         // Such tasks would wait for a permission, or be kept from their data.
         let refusals = services.filter { $0.needsPermission || $0.tie != nil }.compactMap {
             service in
-            unplaced[service.swarmName].map {
-                "service \(service.name): \($0)"
-                    + (service.tie.map { "; it has to run on this node, since \($0)" } ?? "")
-            }
+            unplaced[service.swarmName].map(service.refusal)
         }
         guard refusals.isEmpty else { return end(.refused(refusals)) }
         steps.append(.createFolders)

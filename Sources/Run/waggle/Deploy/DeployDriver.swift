@@ -50,6 +50,7 @@ struct DeployDriver {
         )
         service.tie = mapped.tie
         service.needsPermission = mapped.needsPermission
+        service.devices = mapped.devices
         service.checkSeconds = mapped.checkSeconds
         return service
     }

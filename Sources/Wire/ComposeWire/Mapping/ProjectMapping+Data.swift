@@ -83,7 +83,7 @@ extension ProjectMapping {
                 keys.tell(
                     .refusal,
                     variable == nil ? "content" : "environment",
-                    "a swarm stores from 1 byte to 500 KB; set a value, or use a file"
+                    "a swarm stores from 1 byte to 500 KB; set \(variable.map { "\($0) in the project's own .env or by --env-file" } ?? "a value"), or use a file"
                 )
             }
             let path = "\(around.options.scratch)/\(section).\(key.replacingText("/", by: "-"))"

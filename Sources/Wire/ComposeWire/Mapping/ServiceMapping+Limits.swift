@@ -83,7 +83,15 @@ extension ServiceMapping {
                 keys.tell(.refusal, "devices", "a task cannot have \(text); name a file below /dev")
                 continue
             }
+            if around.paths[parts[0]] == .missing {
+                keys.tell(
+                    .obstacle,
+                    "devices",
+                    "this node has no \(parts[0]); deploy on the node that has it, or remove the line"
+                )
+            }
             extend(label: ServiceLabel.devices, by: text)
+            summary.devices.append(read[0].source)
             summary.needsPermission = true
             tie("it uses \(read[0].source)")
         }

@@ -35,6 +35,15 @@ extension ServiceMapping {
                 "gw_priority",
                 because: "tasks leave by their node's gateway bridge"
             )
+            if let address = options.json["ipv4_address"]?.stringValue,
+                shared.project.services.contains(where: { $0.value["dns"].texts.contains(address) })
+            {
+                options.tell(
+                    .refusal,
+                    "ipv4_address",
+                    "a swarm does not support this; publish port 53 on this node's address, as \"ADDRESS:53:53/udp\" and \"ADDRESS:53:53\", and put that address under dns"
+                )
+            }
             json.set(["networks", network], to: [:])
             for alias in options["aliases"].texts + aliases { add(alias: alias, on: network) }
         }
@@ -63,7 +72,7 @@ extension ServiceMapping {
             return keys.tell(
                 .refusal,
                 "network_mode",
-                "a task cannot use \(networkMode); put the services on one network, or run them with 'docker compose'"
+                "a task cannot use \(networkMode); put the services on one network, or \(Keys.ownProject)"
             )
         }
         shared.stack.set(["networks", key], to: network)
