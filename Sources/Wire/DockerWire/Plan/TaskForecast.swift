@@ -53,9 +53,16 @@ struct TaskForecast {
                 ]
             }
         }
+        // A Compose file shares its volumes on purpose.
+        func isInSameFile(_ name: String, as task: SwarmTask) -> Bool {
+            guard let other = after.service(named: name) else { return false }
+            return task.template.value.serviceAnnotations.isProject
+                && other.spec.annotations.isProject && other.meta.version > before.applied
+        }
         let sharing = new.flatMap { task in
-            forecast.state.otherWriters(beside: task).filter { volume, _ in
-                known.volumes.use(of: volume, by: task.serviceSlot) == nil
+            forecast.state.otherWriters(beside: task).filter { volume, other in
+                !isInSameFile(other, as: task)
+                    && known.volumes.use(of: volume, by: task.serviceSlot) == nil
                     && known.volumes[volume, task.node ?? .none]?.globalWriters
                         .contains(task.serviceSlot.service) != true
             }
