@@ -107,12 +107,31 @@ struct DeployReport {
     }
 
     private static func ports(of service: Docker.Service) -> [String] {
-        (service.endpoint.ports.isEmpty ? service.spec.endpointSpec.ports : service.endpoint.ports)
-            .map { port in
-                let address =
-                    service.spec.labels[ServiceLabel.publishPrefix + "\(port.publishedPort)"] ?? "*"
-                return
-                    "\(address):\(port.publishedPort == 0 ? "?" : "\(port.publishedPort)")->\(port.targetPort)/\(port.protocol)"
+        let all =
+            service.endpoint.ports.isEmpty
+            ? service.spec.endpointSpec.ports : service.endpoint.ports
+        var runs: [(address: String, published: Int, target: Int, transport: String, count: Int)] =
+            []
+        for port in all.sorted(by: {
+            ($0.protocol, $0.publishedPort) < ($1.protocol, $1.publishedPort)
+        }) {
+            let address =
+                service.spec.labels[ServiceLabel.publishPrefix + "\(port.publishedPort)"] ?? "*"
+            if let last = runs.last, last.address == address, last.transport == port.protocol,
+                last.published + last.count == port.publishedPort,
+                last.target + last.count == port.targetPort
+            {
+                runs[runs.count - 1].count += 1
+            } else {
+                runs.append((address, port.publishedPort, port.targetPort, port.protocol, 1))
             }
+        }
+        return runs.map { run in
+            func range(_ first: Int) -> String {
+                run.count == 1 ? "\(first)" : "\(first)-\(first + run.count - 1)"
+            }
+            return
+                "\(run.address):\(run.published == 0 ? "?" : range(run.published))->\(range(run.target))/\(run.transport)"
+        }
     }
 }
