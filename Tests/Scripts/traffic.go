@@ -3,6 +3,7 @@
 //	traffic serve              answers HTTP on port 80, finishes its requests on SIGTERM, and discards TCP on port 9
 //	traffic ask RATE ADDRESS…  asks the addresses in turn, a connection each, until its input ends; prints "LOST ALL"
 //	traffic pour HOST SECONDS  sends to port 9; prints Mbit/s
+//	traffic time ADDRESS       makes 1,000 connections, one after the other; prints the nanoseconds of one
 //
 // It speaks HTTP by hand, since net/http would take most of the two cores at 2,000 connections a second.
 package main
@@ -33,6 +34,12 @@ func main() {
 		serve()
 	case "ask":
 		ask(must(strconv.Atoi(os.Args[2])), os.Args[3:])
+	case "time":
+		began := time.Now()
+		for i := 0; i < 1000; i++ {
+			must(0, get(os.Args[2]))
+		}
+		fmt.Println(time.Since(began).Nanoseconds() / 1000)
 	case "pour":
 		pour(os.Args[2], must(strconv.Atoi(os.Args[3])))
 	}
