@@ -74,7 +74,7 @@ static void hold(int descriptor, const uint8_t *bytes, size_t length,
     held[number].source = *source;
     memcpy(held[number].bytes, bytes, length);
     if (held_count < wanted) return;
-    // Leaves time for the query above the limit to be refused.
+    // Leaves time for the query above the limit to arrive.
     usleep(100000);
     for (unsigned i = 0; i < held_max; i++) {
         if (!held[i].length) continue;

@@ -380,8 +380,7 @@ final class Run {
                 ceiling: 0
             )
             return "- forwardLimit \(limit): \(outcome.sent) asked at once of an upstream that "
-                + "answers when it has \(limit): \(outcome.answered) answered, "
-                + "\(outcome.wrong) refused, \(outcome.explained) of them with a reason"
+                + "answers when it has \(limit): \(outcome.answered) answered; the rest wait"
         }
     }
 
