@@ -13,6 +13,15 @@ source "$here/tutorial.sh"
 check "node2 routes answers to each node" routes_answers 2
 check "node1 does not" not routes_answers 1
 
+# With a project's labels; like most servers, it exits with 0 when it is told to stop.
+check "node2 gets a task with one interface" on 1 "docker service create -d --name own -p 9003:80 --network shop_default \
+    -l waggle.interfaces=own -l waggle.project.node=none --restart-condition on-failure --constraint node.hostname==node2 \
+    busybox:1.36 sh -c 'trap \"exit 0\" TERM; httpd -f -h / -p \$(hostname -i):80 & wait'"
+for n in 1 2; do eventually "it sees the client through node$n" fetch "192.0.2.$n:9003/cgi-bin/peer" 192.0.2.254; done
+restart_machine 2
+eventually "it comes back after a reboot" fetch 192.0.2.1:9003/cgi-bin/peer 192.0.2.254
+check "it is removed" on 1 'docker service rm own'
+
 on 2 sync
 cut_power 2
 kinds[2]=plain

@@ -14,6 +14,8 @@ export GATEWAY_KEY LAPTOP
 # `way` is compose or waggle.
 inside() { if [ "$way" = compose ]; then docker exec "apps-$1-1" sh -ec "$2"; else docker exec "apps_$1.1" sh -ec "$2"; fi; }
 up() { if [ "$way" = compose ]; then docker compose -f "$1" up -d; else waggle_on 1 deploy -f "$1"; fi; }
+started() { inside "$1" 'cut -d " " -f 22 /proc/1/stat'; }
+is_new() { [ "$(started "$1")" -gt "$2" ]; }
 s3() { get --aws-sigv4 aws:amz:us-east-1:s3 -u minioadmin:minioadmin -H x-amz-content-sha256:UNSIGNED-PAYLOAD "${@:2}" "http://192.0.2.1:9000/$1"; }
 stores_object() { { s3 files -I || s3 files -X PUT; } && s3 files/a -X PUT -d "$1" && prints "$1" s3 files/a; }
 shares_silence() {
@@ -49,13 +51,17 @@ serve() {
 
 for way in ${WAYS:-compose waggle}; do
     export VERSION=1
+    killed=()
     check "$way starts the proxy" up edge.yaml
     check "and the other programs" up compose.yaml
     serve first
     for service in node minio3 zoo2 mongo rabbit2 alerts2 site nginx dnsmasq gateway etcd2 replica nats2 mosquitto rsync; do
+        old=$(started "$service")
         # The command may end with its container.
         inside "$service" 'kill -9 -1' || [ $? = 137 ]
+        killed+=("$service $old")
     done
+    for entry in "${killed[@]}"; do eventually "$way: ${entry% *} has started again" is_new "${entry% *}" "${entry#* }"; done
     serve killed
     VERSION=2
     check "$way replaces them" up compose.yaml

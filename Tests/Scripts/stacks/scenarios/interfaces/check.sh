@@ -29,6 +29,19 @@ check "another network does not reach the task" not inside stranger "ping -c 1 -
 check "a proxy sees the task as it would under Compose" prints '^web shop_default 80/tcp, 90-91/tcp$' \
     on 2 ps -f name=shop_web --format '{{.Label "com.docker.compose.service"}} {{.Networks}} {{.Ports}}'
 
+gateway=(nsenter --net --target "$(docker inspect -f '{{.State.Pid}}' "$(docker ps -qf name=shop_gateway)")")
+"${gateway[@]}" timeout 60 socat UDP4-RECVFROM:53,so-bindtodevice=eth0 PIPE &
+asks() { echo hello | socat -t 1 - UDP:192.0.2.1:5353; }
+eventually "a published UDP port arrives at eth0" prints hello asks
+check "a gateway masquerades on eth0" "${gateway[@]}" sh -ec 'ip address add 10.99.0.2/32 dev lo
+    nft "add table vpn; add chain vpn out { type nat hook postrouting priority 100; }; add rule vpn out oifname eth0 masquerade"'
+check "and its own addresses have a way out" inside gateway 'ping -c 1 -W 2 -I 10.99.0.2 192.0.2.254'
+check "a task with restart: no turns unhealthy" inside sick 'touch /ill'
+eventually "which its status says" prints unhealthy docker service ps --no-trunc shop_sick
+check "it serves on" prints '^sick$' inside left 'timeout 2 wget -qO- http://sick/hostname'
+check "it recovers" inside sick 'rm /ill'
+eventually "and its status follows" not prints unhealthy docker service ps --no-trunc shop_sick
+
 tasks=$(docker stack ps -q shop)
 check "the same file is deployed again" waggle_on 1 deploy -p shop
 cp "$work/output" "$work/second"

@@ -34,6 +34,13 @@ services:
     <<: *box
     command: sleep 9999
     deploy: {labels: {waggle.interfaces: all}}
+  # Like a VPN's gateway, it masquerades on eth0; like dnsmasq, it takes UDP only there.
+  gateway: {<<: *box, command: sleep 9999, restart: always, ports: ['5353:53/udp']}
+  sick:
+    <<: *box
+    command: busybox httpd -f -h /etc
+    restart: 'no'
+    healthcheck: {test: 'test ! -e /ill', interval: 1s, retries: 1}
   server: *polite
   once: {<<: *polite, restart: 'no'}
 networks:

@@ -11,8 +11,13 @@ check "a task tells its client's address" docker service create -d --no-resolve-
     mkdir /cgi-bin; printf "%s\n" "#!/bin/sh" "echo; echo \$REMOTE_ADDR" > /cgi-bin/peer; chmod +x /cgi-bin/peer; exec httpd -f -h /'
 sees_client() { prints 192.0.2.254 get "192.0.2.$1:9000/cgi-bin/peer"; }
 eventually "it sees the client through its own node" sees_client 1
+check "a network is created" docker network create -d overlay own
+check "a task with one interface does the same" docker service create -d --no-resolve-image --name own -p 9001:80 --network own \
+    -l waggle.interfaces=own --stop-signal KILL box:1 sh -c "$(docker service inspect -f '{{index .Spec.TaskTemplate.ContainerSpec.Args 2}}' peer)"
+eventually "it has only eth0" prints '^eth0$' docker exec own.1 sh -c 'cd /sys/class/net && echo eth*'
 check "node2 joins" on 2 swarm join --token "$(docker swarm join-token -q worker)" 192.0.2.1:2377
-eventually "and through a node that has joined after its start" sees_client 2
+for n in 1 2; do eventually "it sees the client through node$n" prints 192.0.2.254 get "192.0.2.$n:9001/cgi-bin/peer"; done
+eventually "so does the first, through a node that has joined after its start" sees_client 2
 check "the machine's own, older nft reads the rules" at 1 /usr/sbin/nft list ruleset
 kill_daemon 1
 start_daemon 1
