@@ -235,6 +235,29 @@ struct ProjectRuleTests {
         )
     }
 
+    @Test("a service of an earlier release gets the default labels only with new tasks")
+    func defaults() throws {
+        var swarm = try swarm()
+        for name in ["a", "b", "c"] { try swarm.describe(name) { $0.level = .current } }
+        try swarm.deploy(body("web", in: swarm))
+        try swarm.run(seconds: 4)
+        let first = swarm.live("shop_web").map(\.id)
+        let labels = [
+            "waggle.interfaces": "own", "waggle.ready": "started",
+            ProjectDefaults.marker: "waggle.interfaces,waggle.ready",
+        ]
+        for (image, isNew) in [("app:1", false), ("app:2", true)] {
+            try swarm.deploy(body("web", in: swarm, image: image, labels: labels))
+            try swarm.run(seconds: 8)
+            #expect((swarm.live("shop_web").map(\.id) != first) == isNew)
+            #expect(
+                (swarm.state.service(named: "shop_web")?.spec.annotations.labels[
+                    "waggle.interfaces"
+                ] == "own") == isNew
+            )
+        }
+    }
+
     @Test("a removed database stops after its client, and its home stays known")
     func removal() throws {
         var swarm = try swarm()

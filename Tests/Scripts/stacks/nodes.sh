@@ -18,7 +18,7 @@ start_daemon() {
     WAGGLE_ENGINE_SOCKET=$work/$1/engine/engine.sock WAGGLE_API_SOCKET=$work/$1/waggle.sock \
         WAGGLE_STATE_DIRECTORY=/run/state$1 RUNTIME_DIRECTORY=/run/waggle$1 \
         nsenter "--net=/run/netns/node$1" setpriv --bounding-set "-all$allowed" --no-new-privs \
-        "$waggle" daemon --name "node$1" &>> "$work/$1/log" &
+        "$waggle" daemon --name "node$1" "${@:2}" &>> "$work/$1/log" &
     daemons[$1]=$!
     eventually "Waggle runs on node$1" on "$1" ps
 }

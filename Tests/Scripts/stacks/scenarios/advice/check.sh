@@ -54,6 +54,6 @@ sed -i s,none-such,net/tun, compose.yaml
 check "one that is not allowed has the line to add" refuses 'does not allow its devices' up
 sed -n 's/.*; add \(.*\) to its waggle.json.*/{\1}/p' "$work/output" > "$work/waggle.json"
 kill_daemon 1
-WAGGLE_CONFIG=$work/waggle.json start_daemon 1
+start_daemon 1 --config "$work/waggle.json"
 eventually "with that line it is deployed" up
 check "the task has the device" docker exec tuner_app.1 sh -c 'test -c /dev/net/tun'

@@ -1,0 +1,60 @@
+import Base
+import Seeds
+import Testing
+
+@testable import SwarmCore
+
+@Suite("A project's tasks on a node with faults")
+struct ProjectTaskTests {
+    private func task() -> SwarmTask {
+        var task = SwarmTask.fake(1)
+        task.service = ServiceID("web")
+        task.template = task.template.changed {
+            $0.serviceAnnotations.labels[ServiceLabel.projectNode] = "a"
+        }
+        return task
+    }
+
+    @Test(
+        "an unhealthy single replica ends only if another one follows",
+        arguments: Seeds.of(1...100 as ClosedRange<UInt64>, atLeast: 8)
+    )
+    func unhealthy(seed: UInt64) throws {
+        var world = WorkWorld(seed: seed, faults: .many)
+        var (task, early) = (task(), EarlyStart())
+        early.restartsMax = UInt32(seed % 3)
+        task.restarts = UInt32(seed % 2)
+        world.feed(.earlyStarts([try #require(task.service): early]))
+        world.add(task)
+        world.run(milliseconds: 600_000)
+        world.setHealth(task.id, .unhealthy(output: "no db"))
+        world.run(milliseconds: 600_000)
+        let isKept = task.restarts >= early.restartsMax
+        #expect(world.tasks[task.id]?.isKeptUnhealthy == isKept)
+        #expect(world.announced == (isKept ? [task.id] : []))
+        world.setHealth(task.id, .healthy)
+        world.run(milliseconds: 600_000)
+        #expect(world.tasks[task.id]?.observed == (isKept ? .running : .failed))
+        #expect(world.tasks[task.id]?.isKeptUnhealthy == false)
+        #expect(world.broken == [])
+    }
+
+    @Test(
+        "an exit with 0 is a failure only after a restart",
+        arguments: [nil, OutsideStop.stopped, .interrupted],
+        [100, 60_000] as [UInt64]
+    )
+    func exit(signal: OutsideStop?, delay: UInt64) {
+        var world = WorkWorld(seed: delay, faults: .none)
+        let task = task()
+        world.add(task)
+        world.run(milliseconds: 1_000)
+        if let signal { world.feed(.stopping(task.id, signal)) }
+        world.run(milliseconds: delay)
+        world.exit(task.id, code: 0)
+        world.run(milliseconds: 10_000)
+        let cause = delay < 10_000 ? signal : nil
+        #expect(world.tasks[task.id]?.outsideStop == cause)
+        #expect(world.tasks[task.id]?.observed == (cause == .interrupted ? .failed : .complete))
+    }
+}
