@@ -57,6 +57,17 @@ struct EarlierStateTests {
         }
     }
 
+    @Test("a log with extra hosts, an overlay and a container's endpoint opens")
+    func hostsAndOverlays() async throws {
+        try await withNode(isUp: false) { node in
+            let log = Repository.root.appending(path: "fixtures/state/20/names.log").path
+            try await require("install", "-Dt", node.stateDirectory, log)
+            try await node.up()
+            let client = try Client(try await node.places()["box"] ?? "")
+            for name in ["nas", "db"] { #expect(try await client.resolves(name), "\(name)") }
+        }
+    }
+
     @Test("a stored endpoint keeps its wildcard alias")
     func wildcard() async throws {
         try await withNode(isUp: false) { node in
