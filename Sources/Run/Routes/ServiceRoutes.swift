@@ -38,7 +38,7 @@ package struct ServiceRoutes: Sendable {
                     "zone": .string(labels[ServiceLabel.zone] ?? "UTC"),
                     "last": time(job.lastRun?.start),
                     "result": job.lastRun == nil ? .null : .string(result),
-                    "next": time(job.nextStart(after: .now)),
+                    "next": time(service.isStopped ? nil : job.nextStart(after: .now)),
                 ]
             }
         )
@@ -57,6 +57,7 @@ package struct ServiceRoutes: Sendable {
                 "no scheduled job \(name); see 'waggle jobs', and run any other job with 'docker service update --force'"
             )
         }
+        if let notice = service.stopNotice { throw DockerFault(409, notice) }
         if job.isRunning {
             throw DockerFault(409, "\(name) is running; see 'docker service ps \(name)'")
         }

@@ -26,6 +26,14 @@ extension ClusterState {
         {
             service.updateStatus?.message = why
         }
+        if let notice = service.stopNotice {
+            // Otherwise `docker service update` would wait without end.
+            var status = UpdateStatus()
+            (status.state, status.startedAt, status.message) = (
+                .paused, service.meta.updatedAt, notice
+            )
+            service.updateStatus = status
+        }
         service.meta = calendar.dated(service.meta)
         if let status = service.updateStatus {
             service.updateStatus?.startedAt = status.startedAt.map(calendar.date)

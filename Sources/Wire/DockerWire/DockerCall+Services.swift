@@ -87,7 +87,7 @@ extension DockerCall {
         let fields = try request.object()
         var spec = try serviceSpec(fields)
         let old = try findService(name)
-        var warnings = review.warnings(spec, fields).adding(spec.forceWarnings(after: old))
+        var warnings = review.warnings(spec, fields).adding(spec.idleWarnings(after: old))
         let (notes, offer) = try BuildRequest(call: self).settle(&spec, after: old)
         warnings = warnings.adding(notes)
         let updated = DockerReply.json(["Warnings": warnings])
@@ -179,8 +179,9 @@ extension DockerRequest {
 }
 
 extension ServiceSpec {
-    fileprivate func forceWarnings(after old: Service) -> [String] {
-        annotations.labels[ServiceLabel.schedule] != nil
+    fileprivate func idleWarnings(after old: Service) -> [String] {
+        if let notice = old.stopNotice { return [notice] }
+        return annotations.labels[ServiceLabel.schedule] != nil
             && task.forceUpdate > old.spec.task.forceUpdate
             ? ["--force starts no run of a scheduled job; use 'waggle jobs run \(old.name)'"] : []
     }

@@ -161,6 +161,7 @@ struct TaskCounts: Hashable {
         }
         running = count { $0.value.observed == .running && !$0.value.isLost(in: state) }
         if isJob { completed = count { $0.value.observed == .complete } }
+        if service.isStopped { return }
         switch mode {
         case .replicated(let replicas): desired = replicas
         case .replicatedJob(let concurrent, _): desired = concurrent

@@ -26,7 +26,7 @@ extension Annotations {
 extension ClusterState {
     /// What the service's new tasks wait for; nil if they may start.
     package func obstacle(to service: Service) -> String? {
-        service.spec.annotations.conditions.lazy.compactMap { name, isStartEnough -> String? in
+        service.conditions.lazy.compactMap { name, isStartEnough -> String? in
             guard let other = self.service(named: name) else {
                 return "waiting for \(name) to be created"
             }
@@ -68,11 +68,8 @@ extension ClusterState {
 
     /// Whether a container of the current spec has started; it may be unhealthy, or have exited.
     private func hasStarted(_ service: Service) -> Bool {
-        sharedTasks(of: service.id).contains { row in
-            let task = row.value
-            let hasProcess = task.status.container?.pid ?? 0 != 0
-            return (hasProcess || task.hasRun || [.complete, .failed].contains(task.observed))
-                && service.keeps(task.template)
+        sharedTasks(of: service.id).contains {
+            $0.value.hasStarted && service.keeps($0.value.template)
         }
     }
 
@@ -148,6 +145,11 @@ extension Scheduler {
 }
 
 extension Service {
+    /// What it waits for.
+    var conditions: [(name: String, isStartEnough: Bool)] {
+        spec.annotations.conditions.filter { history?.skipped.contains($0.name) != true }
+    }
+
     /// When it was created; for a project's service, when a write has last changed the spec of its tasks.
     fileprivate var versionSince: Timestamp {
         guard spec.annotations.isProject, previousSpecVersion != specVersion else {

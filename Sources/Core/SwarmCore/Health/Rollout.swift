@@ -58,12 +58,9 @@ private struct RolloutJudge {
         guard let mode = service.spec.mode,
             service.spec.annotations.labels[ServiceLabel.schedule] == nil
         else { return Rollout(phase: .idle) }
+        if let notice = service.stopNotice { return Rollout(phase: .failed, detail: notice) }
         let rows = state.sharedTasks(of: service.id)
-        let current = rows.filter {
-            $0.value.desired != .remove
-                && $0.value.jobIteration ?? .zero == service.jobStatus?.iteration ?? .zero
-        }
-        let places = TaskSlot.places(current, byNode: mode.isByNode).filter { place in
+        let places = state.currentSlots(of: service).filter { place in
             place.node.map { state.node($0).map(PlacementCheck(service.spec).takes) == true }
                 ?? true
         }
@@ -73,6 +70,9 @@ private struct RolloutJudge {
                 Rollout(phase: .waiting, detail: service.reason?.text ?? "planning its tasks")
             )
         }
+        if let other = state.awaitedAfterStop(by: service), !state.isAtRest(service) {
+            parts = [Rollout(phase: .waiting, detail: "waiting for \(other)")]
+        }
         if rows.contains(where: isStopping) {
             parts.append(Rollout(phase: .waiting, detail: "stopping an old task"))
         }
@@ -80,7 +80,10 @@ private struct RolloutJudge {
             Rollout.Phase.allCases.lazy.compactMap { phase in parts.first { $0.phase == phase } }
             .first ?? Rollout(phase: .idle)
         // Until then, a shortfall may be one that this deploy is about to end.
-        let limit = (service.history?.writtenAt ?? service.meta.updatedAt).advanced(
+        let limit = max(
+            service.history?.writtenAt ?? service.meta.updatedAt,
+            service.history?.resumedAt ?? .zero
+        ).advanced(
             by: Shortfall.patience
         )
         if all.phase == .waiting, limit <= time, !places.contains(where: isProvingItself) {

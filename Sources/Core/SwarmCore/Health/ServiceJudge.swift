@@ -15,7 +15,7 @@ struct ServiceJudge {
 
     mutating func shortfalls(of name: String) -> [Shortfall] {
         if let known = results[name] { return known }
-        guard let service = state.service(named: name) else { return [] }
+        guard let service = state.service(named: name), !service.isStopped else { return [] }
         // Ends a cycle, which only an import can bring.
         results[name] = []
         let all = pausedUpdate(of: service) + shortTasks(of: service) + failedRun(of: service)
@@ -71,17 +71,19 @@ struct ServiceJudge {
         guard let mode = service.spec.mode, mode != .replicated(replicas: 0),
             !state.isTakenOver(service)
         else { return [] }
-        let iteration = service.jobStatus?.iteration ?? .zero
-        let rows = state.sharedTasks(of: service.id).filter {
-            $0.value.desired != .remove
-                && (!mode.isJob || $0.value.jobIteration ?? .zero == iteration)
+        if let other = state.awaitedAfterStop(by: service), !state.isAtRest(service) {
+            let isStuck =
+                !shortfalls(of: other).isEmpty
+                || isLong(since: service.meta.updatedAt) && awaitsInVain(service)
+            return isStuck
+                ? [shortfall(service, .order, "it does not start", "waiting for \(other)")] : []
         }
-        if rows.isEmpty, case .replicated = mode, isLong(since: service.meta.updatedAt) {
+        let places = state.currentSlots(of: service)
+        if places.isEmpty, case .replicated = mode, isLong(since: service.meta.updatedAt) {
             return [shortfall(service, .unknown, "it has no task", service.reason?.text ?? "")]
         }
         let order = state.obstacle(to: service).map { (text: $0, isStuck: awaitsInVain(service)) }
         let judge = SlotJudge(service, in: state, at: time, order: order)
-        let places = TaskSlot.places(rows, byNode: mode.isByNode)
         var found: [(flaw: SlotJudge.Flaw, count: Int)] = []
         for case let flaw? in places.map(judge.flaw) {
             if let known = found.firstIndex(where: { $0.flaw == flaw }) {
@@ -102,7 +104,7 @@ struct ServiceJudge {
         service.spec.annotations.dependencies.contains { name in
             guard let other = state.service(named: name) else { return true }
             if let job = ScheduledJob(other, in: state), job.lastRun == nil { return true }
-            return other.spec.mode == .replicated(replicas: 0)
+            return other.spec.mode == .replicated(replicas: 0) || other.isStopped
                 || state.countTasks(of: other.id, where: { _ in true }) == 0
                 || !shortfalls(of: name).isEmpty
         }

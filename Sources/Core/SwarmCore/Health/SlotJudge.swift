@@ -61,7 +61,9 @@ struct SlotJudge {
             return failure(in: place)
         }
         let isUpdating = [.updating, .rollbackStarted].contains(service.updateStatus?.state)
-        guard running == nil || isUpdating, isLong(from: shortSince(place)) else { return nil }
+        guard running == nil || isUpdating,
+            isLong(from: max(shortSince(place), service.history?.resumedAt ?? .zero))
+        else { return nil }
         return last.value.isStanding
             ? flaw(ofWaiting: last, in: place) : flaw(ofEnded: last, in: place)
     }

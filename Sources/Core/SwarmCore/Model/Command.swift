@@ -19,6 +19,10 @@ package enum Command: Hashable, Sendable {
     case removeService(ServiceID)
     /// The deploy that has written the service has sent all its changes; `restarts` replaces its tasks.
     case finishDeploy(ServiceID, restarts: Bool)
+    /// A stopped service keeps its spec and its ended tasks, and gets no new ones.
+    case setStopped(ServiceID, Bool)
+    /// Until its next update, the service does not wait for the services with these names.
+    case skipOrder(ServiceID, [String])
     /// Whether to spread the service's tasks over the nodes again. The leader clears the request
     /// when it is done.
     case rebalance(ServiceID, isWanted: Bool)
@@ -118,8 +122,10 @@ package struct RulesVersion: Hashable, Comparable, Sendable {
     package static let problems = RulesVersion(8)
     /// Managers know the rules of Compose projects, and when a deploy has sent all its changes.
     package static let projects = RulesVersion(9)
+    /// Services can be stopped, volumes have owners, and a project's one-off containers join its networks.
+    package static let stops = RulesVersion(10)
     /// The newest version that this build knows.
-    package static let newest = RulesVersion(9)
+    package static let newest = RulesVersion(10)
 
     package static func < (left: RulesVersion, right: RulesVersion) -> Bool { left.raw < right.raw }
 }

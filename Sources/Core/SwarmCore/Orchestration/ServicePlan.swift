@@ -82,6 +82,7 @@ struct ServicePlan {
             for row in kept where row.value.isStanding && !isFull { stop(row) }
             return
         }
+        if followStop(kept) { return }
         let places = TaskSlot.places(kept, byNode: isByNode)
         switch followSchedule(places) ? service.spec.mode : nil {
         case .replicated(let replicas): planSlots(places, replicas)

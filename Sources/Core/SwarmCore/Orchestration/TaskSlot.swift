@@ -65,6 +65,11 @@ extension SwarmTask {
         }
     }
 
+    /// Whether its container has started; it may be unhealthy, or have exited.
+    var hasStarted: Bool {
+        status.container?.pid ?? 0 != 0 || hasRun || [.complete, .failed].contains(observed)
+    }
+
     var hasRun: Bool { times.contains { $0.state == .running } }
 
     /// When the task was first seen in that state or a later one.

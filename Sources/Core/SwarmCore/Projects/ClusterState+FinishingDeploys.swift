@@ -3,6 +3,8 @@ package struct DeployEnd: Hashable, Sendable, Codable {
     let services: [String]
     /// The version of the state before its first change.
     let since: UInt64
+    /// Missing from an older command.
+    var options: Deploy.Options?
 }
 
 /// The end of `waggle deploy`'s writes, after which no task waits for the rest of the deploy.
@@ -11,13 +13,34 @@ extension ClusterState {
     ///
     /// As in Compose, a service that had exited before it starts again.
     package func commands(toFinish end: DeployEnd) -> [Command] {
-        Set(end.services).sorted().compactMap { service(named: $0) }.compactMap { service in
-            let restarts = hasExited(service, by: Version(end.since))
-            if rulesVersion >= .projects { return .finishDeploy(service.id, restarts: restarts) }
-            var spec = service.spec
-            spec.task.forceUpdate &+= 1
-            return restarts ? .updateService(service.id, service.meta.version, spec) : nil
+        let written = Set(end.services).sorted().compactMap { service(named: $0) }
+        return written.flatMap { service -> [Command] in
+            let isForced =
+                end.options?.recreated.contains(service.name) == true
+                && hasTask(service, from: Version(end.since))
+            let restarts = isForced || hasExited(service, by: Version(end.since))
+            guard rulesVersion >= .projects else {
+                var spec = service.spec
+                spec.task.forceUpdate &+= 1
+                return restarts ? [.updateService(service.id, service.meta.version, spec)] : []
+            }
+            let skipped = service.spec.annotations.dependencies.filter {
+                end.options?.leftOut.contains($0) == true
+            }
+            return [.finishDeploy(service.id, restarts: restarts)]
+                + (service.isStopped ? [.setStopped(service.id, false)] : [])
+                + (skipped.isEmpty || rulesVersion < .stops
+                    ? [] : [.skipOrder(service.id, skipped)])
         }
+    }
+
+    /// Whether a task from before a deploy would stay.
+    private func hasTask(_ service: Service, from version: Version) -> Bool {
+        service.spec.mode?.isJob != true
+            && countTasks(of: service.id) {
+                $0.value.isStanding && $0.value.specVersion <= version
+                    && service.keeps($0.value.template)
+            } > 0
     }
 
     private func hasExited(_ service: Service, by version: Version) -> Bool {

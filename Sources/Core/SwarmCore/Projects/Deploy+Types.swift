@@ -30,6 +30,18 @@ extension Deploy {
         }
     }
 
+    /// What the managers have to know beside the specs; services have their names in the swarm.
+    package struct Options: Hashable, Sendable, Codable {
+        /// The services whose tasks are replaced without a change.
+        package var recreated: [String] = []
+        /// The project's services that are neither written nor waited for.
+        package var leftOut: [String] = []
+        package var externalVolumes: [String] = []
+
+        /// Those of a plain deploy.
+        package init() {}
+    }
+
     /// How far it goes.
     package enum Mode: Sendable { case plan, detach, watch }
 

@@ -18,6 +18,7 @@ package struct Deploy: Engine, Sendable {
     private let services: [Service]
     private let orphans: [String]
     private let mode: Mode
+    private let options: Options
     /// The current step and those after it.
     private var steps: Deque<Step> = [.plan(withLogin: true)]
     private var failures = (count: 0, since: Moment.zero)
@@ -28,7 +29,9 @@ package struct Deploy: Engine, Sendable {
     private var outputs: Deque<Output> = [.perform(.plan(withLogin: true))]
 
     /// `orphans`: the services to remove.
-    package init(_ services: [Service], orphans: [String], mode: Mode) {
+    package init(_ services: [Service], orphans: [String], mode: Mode, options: Options = Options())
+    {
+        self.options = options
         self.services = services
         self.orphans = orphans
         self.mode = mode
@@ -93,7 +96,13 @@ package struct Deploy: Engine, Sendable {
         let busy = services.filter { findings.busyJobs.contains($0.swarmName) }
         steps.append(.write(without: busy.map(\.name), withLogin: withLogin))
         steps.append(
-            .finish(DeployEnd(services: services.map(\.swarmName), since: findings.version))
+            .finish(
+                DeployEnd(
+                    services: services.map(\.swarmName),
+                    since: findings.version,
+                    options: options
+                )
+            )
         )
         if mode == .watch { steps.append(.watch) }
         advance()

@@ -46,6 +46,9 @@ package struct DeployCheck: Sendable {
         .sorted { $0.name < $1.name }
         known.version = before.applied.raw
         known.notes = [ProjectDefaults.note(for: written, after: before)].compactMap(\.self)
+        known.notes += written.filter(\.isStopped).map {
+            "\($0.spec.annotations.composeName) is stopped, and a deploy starts it"
+        }
         known.busyJobs = before.rollouts(
             ofStack: written.first?.spec.annotations.stack ?? "",
             at: time

@@ -84,6 +84,8 @@ extension CommandRecord {
     private func serviceCommand(_ kind: Kind) -> Command? {
         switch kind {
         case .finishDeploy: return .finishDeploy(id.cast(), restarts: isForced)
+        case .setStopped: return .setStopped(id.cast(), isForced)
+        case .skipOrder: return .skipOrder(id.cast(), text.split(separator: ",").map { String($0) })
         case .setPreviousSpec: return serviceSpec.last.map { .setPreviousSpec(id.cast(), $0) }
         case .createService: return serviceSpec.last.map { .createService(id.cast(), $0) }
         case .updateService:

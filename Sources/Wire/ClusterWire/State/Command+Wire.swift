@@ -59,6 +59,12 @@ extension Command {
         case .finishDeploy(let id, let restarts):
             record.begin(.finishDeploy, id)
             record.isForced = restarts
+        case .setStopped(let id, let isStopped):
+            record.begin(.setStopped, id)
+            record.isForced = isStopped
+        case .skipOrder(let id, let names):
+            record.begin(.skipOrder, id)
+            record.text = names.joined(separator: ",")
         case .setPreviousSpec(let id, let spec):
             record.begin(.setPreviousSpec, id)
             record.serviceSpec = [spec]

@@ -58,6 +58,8 @@ package struct CommandRecord: WireMessage {
         case setPreviousSpec
         case setCalendar
         case finishDeploy
+        case setStopped
+        case skipOrder
     }
 
     var kind: UInt64 = 0

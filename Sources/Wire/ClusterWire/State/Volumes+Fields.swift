@@ -87,6 +87,9 @@ extension ServiceHistory: WireMessage {
         coder.time(4, &imageSince)
         coder.ids(5, &missing)
         coder.flag(6, &isFinished)
+        coder.flag(7, &isStopped)
+        coder.time(8, &resumedAt)
+        coder.texts(9, &skipped)
     }
 }
 

@@ -13,6 +13,12 @@ package struct ServiceHistory: Hashable, Sendable {
     package var missing: [ServiceID] = []
     /// Whether `waggle deploy` has said that the last deploy has sent all its changes.
     package var isFinished = false
+    /// Set by `waggle project stop`.
+    package var isStopped = false
+    /// When it was last started after that.
+    package var resumedAt: Timestamp?
+    /// The dependencies that `waggle deploy --no-deps` has left out.
+    package var skipped: [String] = []
 
     /// The history of a service that is older than rules 7.
     package init() {}
@@ -51,6 +57,7 @@ extension ClusterState {
         }
         (history.lastDeploy, history.writtenAt) = (open ?? stamp.time, stamp.time)
         history.isFinished = false
+        history.skipped = []
         if isNew { (history.firstDeploy, history.imageSince) = (history.lastDeploy, stamp.time) }
         let own = Set(isNew ? LocalMounts(service.spec).volumes : [])
         let wasMissing = Set(history.missing)

@@ -143,6 +143,9 @@ extension ClusterState {
         case .resumeService(let id, let tasks, let ports): try resume(id, tasks, ports, stamp)
         case .finishDeploy(let id, let restarts):
             try finishDeploy(of: id, restarts: restarts, stamp)
+        case .setStopped(let id, let isStopped): try setStopped(id, isStopped, stamp)
+        case .skipOrder(let id, let names):
+            try changeHistory(of: id, stamp) { $0.history?.skipped = names }
         case .setPreviousSpec(let id, let spec): try setPreviousSpec(of: id, spec, stamp)
         case .setUpdateStatus(let id, let status): try setUpdateStatus(id, status, stamp)
         case .revertUpdate(let id, let version, let why): try revert(id, version, why, stamp)
