@@ -1,5 +1,7 @@
 /// The labels by which a service asks for what Docker's swarm does not have.
 package enum ServiceLabel {
+    /// `docker stack deploy` gives it to all that it creates.
+    package static let stack = "com.docker.stack.namespace"
     package static let schedule = "waggle.schedule"
     package static let zone = "waggle.schedule.zone"
     package static let after = "waggle.after"

@@ -13,25 +13,26 @@ extension ClusterState {
     ///
     /// As in Compose, a service that had exited before it starts again.
     package func commands(toFinish end: DeployEnd) -> [Command] {
-        let written = Set(end.services).sorted().compactMap { service(named: $0) }
-        return written.flatMap { service -> [Command] in
-            let isForced =
-                end.options?.recreated.contains(service.name) == true
-                && hasTask(service, from: Version(end.since))
-            let restarts = isForced || hasExited(service, by: Version(end.since))
-            guard rulesVersion >= .projects else {
-                var spec = service.spec
-                spec.task.forceUpdate &+= 1
-                return restarts ? [.updateService(service.id, service.meta.version, spec)] : []
+        let written: [Service] = Set(end.services).sorted().compactMap { service(named: $0) }
+        return ownerChanges(by: written, external: end.options?.externalVolumes ?? [])
+            + written.flatMap { service -> [Command] in
+                let isForced =
+                    end.options?.recreated.contains(service.name) == true
+                    && hasTask(service, from: Version(end.since))
+                let restarts = isForced || hasExited(service, by: Version(end.since))
+                guard rulesVersion >= .projects else {
+                    var spec = service.spec
+                    spec.task.forceUpdate &+= 1
+                    return restarts ? [.updateService(service.id, service.meta.version, spec)] : []
+                }
+                let skipped = service.spec.annotations.dependencies.filter {
+                    end.options?.leftOut.contains($0) == true
+                }
+                return [.finishDeploy(service.id, restarts: restarts)]
+                    + (service.isStopped ? [.setStopped(service.id, false)] : [])
+                    + (skipped.isEmpty || rulesVersion < .stops
+                        ? [] : [.skipOrder(service.id, skipped)])
             }
-            let skipped = service.spec.annotations.dependencies.filter {
-                end.options?.leftOut.contains($0) == true
-            }
-            return [.finishDeploy(service.id, restarts: restarts)]
-                + (service.isStopped ? [.setStopped(service.id, false)] : [])
-                + (skipped.isEmpty || rulesVersion < .stops
-                    ? [] : [.skipOrder(service.id, skipped)])
-        }
     }
 
     /// Whether a task from before a deploy would stay.

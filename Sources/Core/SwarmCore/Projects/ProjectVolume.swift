@@ -22,7 +22,7 @@ extension [ProjectVolume] {
     package func refusalToDelete(_ copy: VolumeSighting?, on node: NodeID) -> String? {
         // A node that has joined again has the home's mark before it has its id.
         first { $0.isDeployed && ($0.node == node || $0.mark == copy?.mark) }.map {
-            "the volume \($0.name) has the data of the deployed project \($0.project); to delete it, run 'docker stack rm \($0.project)' first"
+            "the volume \($0.name) has the data of the deployed project \($0.project); to delete it, run 'waggle project down -p \($0.project)' first, which also takes --volumes"
         }
     }
 
@@ -97,10 +97,10 @@ extension ClusterState {
         let uses = volumes.uses(of: record.name, on: record.node, limit: 1)
         let users = uses.compactMap { active($0)?.user } + activeGlobalWriters(of: record)
         let deployed = users.map(\.service.value.spec.annotations).first(where: \.isProject)
-        guard deployed != nil || record.project != "" else { return nil }
+        guard deployed != nil || record.projects.user != "" else { return nil }
         var volume = ProjectVolume()
         volume.name = record.name
-        volume.project = deployed?.stack ?? record.project
+        volume.project = deployed?.stack ?? record.projects.user
         volume.node = record.node
         volume.hostname = record.hostname
         volume.mark = record.mark
@@ -114,7 +114,7 @@ extension ClusterState {
     mutating func noteProject(of service: Service) {
         guard rulesVersion >= .projects, service.spec.annotations.isProject else { return }
         for (name, use) in volumes.slots(of: service.name).flatMap(\.value) {
-            volumes[name, use.node]?.project = service.spec.annotations.stack
+            volumes[name, use.node]?.projects.user = service.spec.annotations.stack
         }
     }
 }

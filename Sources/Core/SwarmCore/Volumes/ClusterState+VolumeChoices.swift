@@ -210,8 +210,8 @@ extension ClusterState {
             // A pin goes where the data goes.
             let pins = volumes[use.name, use.node]?.pins ?? []
             volumes[record.name, record.node]?.add(pins)
-            if let project = volumes[use.name, use.node]?.project, project != "" {
-                volumes[record.name, record.node]?.project = project
+            if let projects = volumes[use.name, use.node]?.projects, projects != VolumeProjects() {
+                volumes[record.name, record.node]?.projects = projects
             }
             // One that its constraints keep from that node would wait without end.
             let judge = findService(named: use.slot.service).map { PlacementCheck($0.value.spec) }

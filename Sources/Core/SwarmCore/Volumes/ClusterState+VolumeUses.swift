@@ -11,6 +11,11 @@ extension ClusterState {
         for mount in user.mounts(inSlot: task.slot) where task.slot > 0 || mount.name.isVolumeName {
             let claim = bind(mount, of: task, user, to: node, stamp)
             if mount.name.isVolumeName { claims.append(claim) }
+            if user.service.value.spec.task.container?.mounts
+                == task.template.value.spec.container?.mounts
+            {
+                noteOwner(of: mount.name, on: node, usedBy: user.service.value)
+            }
         }
         return claims
     }

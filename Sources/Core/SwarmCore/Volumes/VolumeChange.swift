@@ -21,6 +21,11 @@ package struct VolumeChange: Hashable, Sendable {
         case surveyed = 10
         /// `waggle volume unpin`; slot 0 stands for all tasks of the service.
         case unpin = 11
+        /// The project that `slot` names calls the volumes of `reports` its own, or external.
+        case markOwn = 12
+        case markExternal = 13
+        /// That project has deleted them.
+        case forget = 14
     }
 
     package var step: Step
@@ -56,6 +61,7 @@ extension ClusterState {
         case .choose: try choose(change, stamp)
         case .accept: try accept(change, stamp)
         case .unpin: try unpin(change.slot, stamp)
+        case .markOwn, .markExternal, .forget: changeOwners(change, stamp)
         case .begin: try beginMove(change, stamp)
         case .renew, .install, .finish, .cancel: try continueMove(change, stamp)
         case .pinByDefault, .failOverByDefault:

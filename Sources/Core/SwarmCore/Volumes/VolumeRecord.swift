@@ -24,8 +24,7 @@ package struct VolumeRecord: Hashable, Sendable {
     package var isAccepted = false
     /// Its node was still alive after this time, at which another node with its hostname joined.
     package var aliveAfter = Timestamp.zero
-    /// The project whose service has used it before that service was changed or removed.
-    package var project = ""
+    package var projects = VolumeProjects()
 
     /// A record of a volume that may not exist yet.
     package init(_ name: String, on node: NodeID) { (self.name, self.node) = (name, node) }

@@ -64,7 +64,9 @@ extension VolumeRecord: WireMessage {
         coder.texts(12, &globalWriters)
         coder.flag(13, &isAccepted)
         coder.time(14, &aliveAfter)
-        coder.text(15, &project)
+        coder.text(15, &projects.user)
+        coder.text(16, &projects.owner)
+        coder.texts(17, &projects.external)
     }
 }
 

@@ -201,7 +201,13 @@ extension ClusterState {
         let beginsHomes = rulesVersion < .homes && version >= .homes
         let beginsVolumes = rulesVersion < .volumes && version >= .volumes
         let beginsPins = rulesVersion < .pins && version >= .pins
+        let beginsOwners = rulesVersion < .stops && version >= .stops
         rulesVersion = version
+        defer {
+            for service in allServices.sorted(by: {
+                ($0.meta.createdAt, $0.id) < ($1.meta.createdAt, $1.id)
+            }) where beginsOwners && !service.isPendingDelete { noteOwners(by: service) }
+        }
         defer { if beginsPins { convertPins(stamp) } }
         if beginsHomes { for service in allServices { findHomes(of: service, stamp) } }
         guard beginsVolumes else { return }

@@ -127,6 +127,7 @@ extension ClusterState {
     private mutating func writeSpec(_ new: Service, over old: Shared<Service>, _ stamp: Stamp) {
         noteProject(of: old.value)
         write(new, over: old, stamp)
+        noteOwners(by: new)
         // A label replaces no task.
         if VolumePolicy(new.spec.annotations.labels)
             != VolumePolicy(old.value.spec.annotations.labels)

@@ -61,7 +61,7 @@ scaling() {
     check "it is scaled to nothing" docker service scale wiki_web=0
     eventually "and has no container" not prints wiki_web docker ps -a
     check "compose down -v is refused" refuses 'deployed project wiki' told docker compose down -v
-    check "the advice is followed" follow 1 'docker stack rm'
+    check "the advice is followed" follow 1 'waggle project down'
     eventually "the containers go" not prints . containers wiki
     check "the rows are still there" prints '^3$' docker run --rm -v wiki_media:/data sqlite sqlite3 /data/db 'select count(*) from t'
     check "and can be deleted now" docker compose down -v
