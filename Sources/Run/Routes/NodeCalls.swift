@@ -34,6 +34,11 @@ extension NodeRuntime {
             try await call.accept()
             let question: DataInspection = try await call.readMessage()
             try await call.writeMessage(try await question.answer(by: engine))
+        case .node(_, .sweep):
+            let (_, engine) = try connectedParts()
+            try await call.accept()
+            let question: VolumeSweep.Question = try await call.readMessage()
+            try await call.writeMessage(try await question.answer(by: engine))
         case .node(_, .move):
             let (parts, engine) = try connectedParts()
             try await parts.volumes.serveMove(call, engine)

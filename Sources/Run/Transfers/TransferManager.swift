@@ -48,4 +48,31 @@ extension TransferManager {
         try await call.waitUntilAccepted()
         return call
     }
+
+    /// Asks up to 32 nodes at a time; the result lacks those that have not answered.
+    func ask<Question: Encodable & Sendable, Answer: Decodable & Sendable>(
+        _ questions: [NodeID: Question],
+        about topic: CallRequest.Topic,
+        within limit: (Question) -> Duration
+    ) async -> [NodeID: Answer] {
+        await withTaskGroup(of: (NodeID, Answer?).self) { group in
+            var answers: [NodeID: Answer] = [:]
+            for (index, (node, question)) in questions.enumerated() {
+                if index >= 32, let (node, answer) = await group.next() { answers[node] = answer }
+                group.addTask { [limit = limit(question)] in
+                    (
+                        node,
+                        await withTimeout(limit) { () -> Answer? in
+                            guard let call = try? await self.call(node, for: topic),
+                                (try? await call.writeMessage(question)) != nil
+                            else { return nil }
+                            return try? await call.readMessage() as Answer
+                        }
+                    )
+                }
+            }
+            for await (node, answer) in group { answers[node] = answer }
+            return answers
+        }
+    }
 }

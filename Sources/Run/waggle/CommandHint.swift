@@ -13,7 +13,10 @@ enum CommandHint {
     ]
     private static let others = [
         "version": "waggle --version", "up": "waggle deploy", "compose": "waggle deploy",
-        "down": "docker stack rm PROJECT",
+        "down": "waggle project down", "stop": "waggle project stop",
+        "start": "waggle project start", "restart": "waggle project restart",
+        "project up": "waggle deploy", "project ps": "docker compose ps",
+        "project ls": "docker compose ls", "project logs": "docker compose logs",
         "init": "docker swarm init", "nodes": "docker node ls", "services": "docker service ls",
         "ls": "docker service ls",
         "scale": "docker service scale SERVICE=REPLICAS",

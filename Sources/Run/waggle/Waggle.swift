@@ -22,7 +22,8 @@ package struct Waggle: AsyncParsableCommand {
             CommandGroup(
                 name: "Swarm",
                 subcommands: [
-                    DeployCommand.self, PlanCommand.self, JobsCommand.self, RebalanceCommand.self,
+                    DeployCommand.self, ProjectCommand.self, PlanCommand.self, JobsCommand.self,
+                    RebalanceCommand.self,
                     VolumeCommand.self,
                     BackupCommand.self,
                     RestoreCommand.self, ReconnectCommand.self, ImportCommand.self,

@@ -1,4 +1,4 @@
-import SwarmCore
+package import SwarmCore
 
 /// Changes the content of a secret or a config that has the label `waggle.update=rolling`.
 ///
@@ -89,6 +89,21 @@ extension ClusterState {
             + allTasks.filter(\.isLive).map(\.template.value.spec)
         let used = Set(specs.flatMap { $0?.fileIDs ?? [] })
         return all.filter { !used.contains($0.id) }
+    }
+
+    /// Removes a stack's secrets and configs, except those that another stack's service has.
+    package func removalsOfFiles(inStack stack: String) -> [Command] {
+        let used = Set(
+            allServices.filter { $0.isShown && $0.spec.annotations.stack != stack }.flatMap(
+                \.spec.task.fileIDs
+            )
+        )
+        return (files(.secret) + files(.config)).filter {
+            $0.annotations.stack == stack && !$0.isRevision
+        }
+        .map { [$0] + revisions(of: $0) }.filter { used.isDisjoint(with: $0.map(\.id)) }.flatMap {
+            $0.map(\.removal)
+        }
     }
 
     /// The spec with the current revisions in place of the user's files.

@@ -40,6 +40,8 @@ package enum CallRequest: Hashable, Sendable {
         case move = 7
         /// A `DataInspection`.
         case inspection = 8
+        /// A question of a `VolumeSweep`.
+        case sweep = 9
     }
 
     /// The node that has to answer; nil for a task without one.

@@ -4,7 +4,8 @@ extension ServiceSpec {
         var same = self
         for key in [
             ServiceLabel.sharesVolumes, ServiceLabel.pulledBuilds, ServiceLabel.projectService,
-            ServiceLabel.projectContainer, ServiceLabel.projectExpose,
+            ServiceLabel.projectContainer, ServiceLabel.projectExpose, ServiceLabel.projectRestarts,
+            ServiceLabel.projectCheck, ServiceLabel.projectFiles, ServiceLabel.projectNetworks,
         ] {
             same.annotations.labels[key] = other.annotations.labels[key]
         }

@@ -1,6 +1,6 @@
 extension Deploy {
     /// One service of the project.
-    package struct Service: Hashable, Sendable {
+    package struct Service: Hashable, Sendable, Codable {
         /// Its name in the Compose file.
         package let name: String
         package let swarmName: String
@@ -57,6 +57,9 @@ extension Deploy {
         case finish(DeployEnd)
         /// Read the rollouts.
         case watch
+        case ask(ProjectRequest)
+        /// Show the user which volumes would be deleted; it fails unless the user agrees.
+        case confirm([ProjectStatus.Volume])
     }
 
     /// Why a step has failed.
@@ -86,6 +89,7 @@ extension Deploy {
         /// With the reason for each service that would have a task without a node.
         case planned(DeployCheck.Findings, unplaced: [String: String])
         case watched([String: Rollout])
+        case answered(ProjectStatus)
         case failed(Failure)
     }
 

@@ -1,9 +1,11 @@
 package import Base
 import DequeModule
 
-/// The steps of `waggle deploy` once it has its images.
+/// The steps of `waggle deploy` once it has its images, and those of `waggle project`.
 ///
 ///     plan → create folders → take over → remove orphans → write → finish → watch
+///     find → stop → start → watch
+///     find → survey → confirm → stop → remove → delete
 ///
 /// It may end after any step: managers hold the project's rules, and the next deploy completes the rest.
 package struct Deploy: Engine, Sendable {
@@ -15,13 +17,17 @@ package struct Deploy: Engine, Sendable {
     /// The API has no events for tasks.
     private static let pollMilliseconds: UInt64 = 100
 
-    private let services: [Service]
+    private var services: [Service]
     private let orphans: [String]
     private let mode: Mode
     private let options: Options
     /// The current step and those after it.
     private var steps: Deque<Step> = [.plan(withLogin: true)]
     private var failures = (count: 0, since: Moment.zero)
+    /// When the current step was first answered.
+    private var answeredAt: Moment?
+    /// What has gone wrong in a restart, which goes on to start the services.
+    private var obstacles: [String] = []
     /// When to repeat the current step.
     private var due: Moment?
     /// The last line about each service.
@@ -37,6 +43,13 @@ package struct Deploy: Engine, Sendable {
         self.mode = mode
     }
 
+    /// Carries out a command of `waggle project`.
+    package init(_ request: ProjectRequest) {
+        self.init([], orphans: [], mode: .watch)
+        steps = [.ask(request)]
+        outputs = [.perform(.ask(request))]
+    }
+
     /// Takes the result of the current step.
     package mutating func handle(_ input: consuming Input, at now: Moment) {
         guard let step = steps.first else { return }
@@ -45,6 +58,8 @@ package struct Deploy: Engine, Sendable {
         case .planned(let findings, let unplaced):
             take(findings, unplaced, withLogin: step == .plan(withLogin: true))
         case .watched(let rollouts): take(rollouts, at: now)
+        case .answered(let status):
+            if case .ask(let request) = step { take(status, for: request, at: now) }
         case .done:
             if case .remove(let names) = step { outputs += names.map { .say("\($0): removed") } }
             advance()
@@ -67,12 +82,49 @@ package struct Deploy: Engine, Sendable {
 
     private mutating func advance() {
         steps.removeFirst()
+        answeredAt = nil
         outputs.append(steps.first.map { .perform($0) } ?? .end(.deployed([:])))
     }
 
     private mutating func end(_ outcome: Outcome) {
         steps = []
-        outputs.append(.end(outcome))
+        outputs.append(
+            .end(obstacles.isEmpty ? outcome : .stopped(obstacles.joined(separator: "\n")))
+        )
+    }
+
+    private mutating func say(_ text: String, of subject: String) {
+        if shown.updateValue(text, forKey: subject) != text {
+            outputs.append(.say("\(subject): \(text)"))
+        }
+    }
+
+    private mutating func take(_ status: ProjectStatus, for request: ProjectRequest, at now: Moment)
+    {
+        if [.find, .survey].contains(request.phase), !status.obstacles.isEmpty {
+            return end(.refused(status.obstacles))
+        }
+        for note in status.notes where shown.updateValue("", forKey: note) == nil {
+            outputs.append(.note(note))
+        }
+        for (subject, text) in status.progress.sorted(by: <) { say(text, of: subject) }
+        if status.isWaiting {
+            let since = answeredAt ?? now
+            answeredAt = since
+            // Managers know how long each task may take to stop.
+            guard request.phase == .stop || now < since.advanced(by: Self.silenceMax) else {
+                return end(.stopped("it has made no progress for a minute; see 'waggle doctor'"))
+            }
+            due = now.advanced(milliseconds: request.phase == .delete ? 500 : Self.pollMilliseconds)
+            return
+        }
+        obstacles += status.obstacles
+        guard status.obstacles.isEmpty || request.verb == .restart && request.phase == .stop else {
+            return end(.stopped(""))
+        }
+        if request.phase == .find { services = status.services }
+        steps += request.steps(after: status)
+        advance()
     }
 
     private mutating func take(
@@ -119,9 +171,10 @@ package struct Deploy: Engine, Sendable {
             )
             steps = [.plan(withLogin: false)]
             due = now
-        case (.plan, _), (.createFolders, _): end(.refused([failure.text]))
+        case (.ask(let request), _) where request.phase == .find: end(.refused([failure.text]))
+        case (.plan, _), (.createFolders, _), (.confirm, _): end(.refused([failure.text]))
         case (.write, .outdated) where failures.count < Self.attemptsMax: due = now
-        case (.finish, _), (.watch, _):
+        case (.finish, _), (.watch, _), (.ask, _):
             // A restart of the daemon or an election is no failure of the deploy.
             guard now < failures.since.advanced(by: Self.silenceMax) else {
                 return end(.unknown(failure.text))
@@ -149,9 +202,7 @@ package struct Deploy: Engine, Sendable {
                     rollout.startingSeconds > 10
                     ? "waiting for its health check"
                     : rollout.detail == "" ? rollout.phase.rawValue : rollout.detail
-                if shown.updateValue(text, forKey: service.name) != text {
-                    outputs.append(.say("\(service.name): \(text)"))
-                }
+                say(text, of: service.name)
             }
         }
         guard failed.isEmpty else { return end(.failed(failed)) }

@@ -12,6 +12,14 @@ extension ServiceLabel {
     package static let projectContainer = projectPrefix + "container"
     /// The entries of its `expose`, with commas between them.
     package static let projectExpose = projectPrefix + "expose"
+    /// The services whose restart restarts this one, with commas between them.
+    package static let projectRestarts = projectPrefix + "restarts"
+    /// The seconds after which Compose would call a new container unhealthy.
+    package static let projectCheck = projectPrefix + "check"
+    /// The paths of the Compose files, with commas between them.
+    package static let projectFiles = projectPrefix + "files"
+    /// `KEY=NAME` for each of the project's networks that has its own name, with commas between them.
+    package static let projectNetworks = projectPrefix + "networks"
     /// The `ImageBuild`s of an image that nodes pull, which the API adds and hides.
     package static let pulledBuilds = projectPrefix + "builds"
 }
@@ -44,11 +52,23 @@ extension Annotations {
             ?? "\(stack)-\(composeName)-\(number)"
     }
 
+    var restartsWith: [String] {
+        (labels[ServiceLabel.projectRestarts] ?? "").split(separator: ",").map { String($0) }
+    }
+
     var projectNode: NodeID? { labels[ServiceLabel.projectNode].flatMap { NodeID($0) } }
     var projectFolder: String { labels[ServiceLabel.projectFolder] ?? "" }
 }
 
 extension ServiceSpec {
+    /// How long Compose would wait for a first healthy check; the start period for a project of 0.2.0.
+    var checkSeconds: Int {
+        let seconds =
+            annotations.labels[ServiceLabel.projectCheck].flatMap { Int64($0) }
+            ?? task.container?.healthCheck?.startPeriod?.components.seconds
+        return Int(min(max(seconds ?? 0, 0), 1 << 30))
+    }
+
     /// The constraint that keeps a service on one node.
     static func constraint(to node: NodeID) -> String { "node.id==\(node)" }
 
@@ -58,4 +78,21 @@ extension ServiceSpec {
             task.placement?.constraints.contains(Self.constraint(to: $0)) == true ? $0 : nil
         }
     }
+}
+
+extension ClusterState {
+    /// Whether `waggle deploy` has written a service of this stack.
+    package func isDeployed(_ project: String) -> Bool {
+        services.contains { $1.value.spec.annotations.stack == project && $1.value.isOfProject }
+    }
+
+    /// The names of all such stacks.
+    package var projects: [String] {
+        Set(services.filter(\.value.value.isOfProject).map(\.value.value.spec.annotations.stack))
+            .sorted()
+    }
+}
+
+extension Service {
+    var isOfProject: Bool { !isPendingDelete && spec.annotations.isProject }
 }

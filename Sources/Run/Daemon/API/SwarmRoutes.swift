@@ -106,6 +106,8 @@ struct SwarmRoutes: Sendable {
         case ("deploys/finish", "POST"):
             try await ServiceRoutes(swarm: swarm).finishDeploy(request.body)
             return .done
+        case ("projects", "POST"):
+            return .json(try await ServiceRoutes(swarm: swarm).controlProject(request.body))
         case ("origin", "GET"):
             return .json(try await ServiceRoutes(swarm: swarm).origin(ofImage: parameter("image")))
         case ("jobs", "GET"): return .json(try await ServiceRoutes(swarm: swarm).jobs())
@@ -139,7 +141,7 @@ struct SwarmRoutes: Sendable {
             return RouteError.method(request.method, allowed: ["GET", "HEAD"]).response
         case ("restore", _), ("reconnect", _), ("jobs/run", _), ("rebalance", _),
             ("volumes/move", _), ("volumes/accept", _), ("volumes/unpin", _), ("query", _),
-            ("deploys/finish", _), ("deploys/take-over", _):
+            ("deploys/finish", _), ("deploys/take-over", _), ("projects", _):
             return RouteError.method(request.method, allowed: ["POST"]).response
         default: return RouteError.notFound(request.path).response
         }

@@ -41,34 +41,10 @@ extension DataInspection {
 }
 
 extension TransferManager {
-    /// Asks up to 32 nodes at a time; the result lacks those that have not answered.
+    /// The result lacks the nodes that have not answered.
     package func inspect(
         _ questions: [NodeID: DataInspection]
     ) async -> [NodeID: DataInspection.Answer] {
-        await withTaskGroup(of: (NodeID, DataInspection.Answer?).self) { group in
-            var answers: [NodeID: DataInspection.Answer] = [:]
-            for (index, (node, question)) in questions.enumerated() {
-                if index >= 32, let (node, answer) = await group.next() { answers[node] = answer }
-                group.addTask {
-                    (
-                        node,
-                        await withTimeout(question.timeout) {
-                            try? await self.inspect(node, question)
-                        }
-                    )
-                }
-            }
-            for await (node, answer) in group { answers[node] = answer }
-            return answers
-        }
-    }
-
-    private func inspect(
-        _ node: NodeID,
-        _ question: DataInspection
-    ) async throws -> DataInspection.Answer {
-        let call = try await call(node, for: .inspection)
-        try await call.writeMessage(question)
-        return try await call.readMessage()
+        await ask(questions, about: .inspection, within: \.timeout)
     }
 }

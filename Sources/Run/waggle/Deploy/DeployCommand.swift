@@ -18,7 +18,7 @@ struct DeployCommand: AsyncParsableCommand {
             """,
         discussion: """
             Run it on a manager, where you would run 'docker compose up'. It exits with 0 once all services run or \
-            have completed. 'docker stack rm PROJECT' removes them, and keeps their volumes.
+            have completed. 'waggle project down' removes them, and keeps their volumes.
             """
     )
 

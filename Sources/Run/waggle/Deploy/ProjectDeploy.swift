@@ -3,6 +3,7 @@ import FoundationEssentials
 import HTTPAPI
 import JSONWire
 import LinuxSystem
+import SwarmCore
 
 /// A project on its way into the swarm: its checks, its images, and the runs of `docker` that write it.
 struct ProjectDeploy: Sendable {
@@ -13,6 +14,8 @@ struct ProjectDeploy: Sendable {
     private(set) var stack: Stack
     /// The services to remove.
     private(set) var orphans: [String] = []
+
+    var options = Deploy.Options()
 
     var docker: DockerCommand { DockerCommand(socket: daemon.client.socketPath) }
 
@@ -27,6 +30,7 @@ struct ProjectDeploy: Sendable {
         (self.project, self.around, self.compose, self.daemon) = (project, around, compose, daemon)
         stack = Stack(project, in: around)
         try stack.check()
+        options.externalVolumes = project.externalVolumes
         var others = Set(around.services.filter { $0.stack == project.name }.map(\.name))
         others.subtract(stack.services.map { project.swarmName(of: $0.name) })
         if !others.isEmpty { others.subtract(try compose.allServices().map(project.swarmName)) }

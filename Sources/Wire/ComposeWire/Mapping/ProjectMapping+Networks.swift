@@ -111,7 +111,7 @@ extension ProjectMapping {
             keys.tell(
                 .obstacle,
                 key,
-                "\(existing["Name"].text) exists with another setting, and cannot change; rename it, or run 'docker stack rm \(project.name)', which keeps the volumes"
+                "\(existing["Name"].text) exists with another setting, and cannot change; rename it, or run 'waggle project down -p \(project.name)', which keeps the volumes"
             )
         }
     }

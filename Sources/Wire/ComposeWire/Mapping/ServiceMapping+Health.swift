@@ -1,4 +1,5 @@
 import JSONWire
+import SwarmCore
 
 /// Health checks, which decide more in a swarm than in Compose.
 extension ServiceMapping {
@@ -25,6 +26,10 @@ extension ServiceMapping {
         summary.checkSeconds =
             period + min(max(retries, 0), 10_000)
             * min(seconds("interval", "Interval") ?? 30, 86_400)
+        // A prune may have removed the image that has the check.
+        let known =
+            image == .none && check["test"] == .none ? old?.label(ServiceLabel.projectCheck) : nil
+        set(label: ServiceLabel.projectCheck, to: known ?? "\(summary.checkSeconds)")
         check["start_period"] = .string("\(max(period, Self.startSecondsMin))s")
         let isDisabled = own["disable"].isSet || check["test"].texts.first == "NONE"
         json["healthcheck"] = isDisabled ? ["disable": true] : check

@@ -89,7 +89,10 @@ extension ServiceMapping {
             guard let target = all.first(where: { $0.name == other }), target.replicas > 0 else {
                 continue
             }
-            if restarts { followed += target.fingerprint }
+            if restarts {
+                followed += target.fingerprint
+                extend(label: ServiceLabel.projectRestarts, by: target.fullName)
+            }
             switch condition {
             case "service_started":
                 extend(label: ServiceLabel.after, by: other.asSwarmName + Annotations.startedSuffix)

@@ -22,7 +22,9 @@ package struct NodeLevel: Hashable, Comparable, Sendable {
     package static let inspections = NodeLevel(8)
     /// `waggle.interfaces` and `waggle.ready`.
     package static let routers = NodeLevel(9)
-    package static let current = routers
+    /// Answers to a `VolumeSweep`, and `docker stats` for managers.
+    package static let sweeps = NodeLevel(10)
+    package static let current = sweeps
 
     package var number: UInt32
 

@@ -9,6 +9,9 @@ extension ClusterState {
         guard !service.value.isPendingDelete else {
             throw .stale("service \(service.value.name) is being removed")
         }
+        guard !service.value.isStopped else {
+            throw .stale("service \(service.value.name) is stopped")
+        }
         guard service.value.specVersion == new.specVersion else {
             throw .stale("service \(service.value.name) has another spec by now")
         }

@@ -1,0 +1,81 @@
+/// One phase of `waggle project stop`, `start`, `restart` or `down`; each can be repeated.
+package struct ProjectRequest: Hashable, Sendable, Codable {
+    /// The command.
+    package enum Verb: String, Hashable, Sendable, Codable, CaseIterable {
+        case stop, start, restart, down
+    }
+
+    /// What the manager has to do now.
+    package enum Phase: String, Hashable, Sendable, Codable {
+        /// Find the services, and change nothing.
+        case find
+        /// Ask the nodes for the project's volumes.
+        case survey
+        case stop, start, remove
+        /// Delete `volumes`.
+        case delete
+    }
+
+    package let verb: Verb
+    package let project: String
+    /// The names that the user has typed; none for all.
+    package var services: [String] = []
+    /// Where the project was found; nil if the user has named it.
+    package var folder: String?
+    package var deletesVolumes = false
+    package internal(set) var phase = Phase.find
+    /// Those that the user has confirmed.
+    var volumes: [ProjectStatus.Volume] = []
+
+    /// The first phase of a command.
+    package init(_ verb: Verb, project: String) {
+        self.verb = verb
+        self.project = project
+    }
+
+    /// The steps after this phase, if it has found any.
+    func steps(after status: ProjectStatus) -> [Deploy.Step] {
+        func ask(_ phase: Phase) -> Deploy.Step {
+            var next = self
+            next.phase = phase
+            next.volumes = status.volumes
+            return .ask(next)
+        }
+        return switch (phase, verb) {
+        case (.find, .stop): [ask(.stop)]
+        case (.find, .start): [ask(.start), .watch]
+        case (.find, .restart): [ask(.stop), ask(.start), .watch]
+        case (.find, .down): deletesVolumes ? [ask(.survey)] : [ask(.stop), ask(.remove)]
+        case (.survey, _):
+            (status.volumes.isEmpty ? [] : [.confirm(status.volumes)]) + [
+                ask(.stop), ask(.remove), ask(.delete),
+            ]
+        default: []
+        }
+    }
+}
+
+/// A manager's answer to a `ProjectRequest`.
+package struct ProjectStatus: Hashable, Sendable, Codable {
+    /// One copy of a volume.
+    package struct Volume: Hashable, Sendable, Codable, CustomStringConvertible {
+        package let name: String
+        let node: String
+        let hostname: String
+
+        /// With its node.
+        package var description: String { "\(name) on \(hostname)" }
+    }
+
+    /// Those that a start has to watch.
+    var services: [Deploy.Service] = []
+    /// The copies to delete.
+    var volumes: [Volume] = []
+    /// A few words for each service or volume.
+    var progress: [String: String] = [:]
+    /// Whether the phase has to be repeated.
+    var isWaiting = false
+    var notes: [String] = []
+    /// Why the command cannot succeed.
+    package var obstacles: [String] = []
+}
