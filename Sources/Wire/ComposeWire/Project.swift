@@ -2,7 +2,7 @@ package import JSONWire
 
 /// A project as `docker compose config --format json` prints it.
 package struct Project: Sendable {
-    let json: JSONValue
+    private(set) var json: JSONValue
 
     /// Undoes the doubling of `$`, by which Compose makes its output a valid input.
     package init(_ printed: JSONValue) {
@@ -12,6 +12,40 @@ package struct Project: Sendable {
     /// It is the stack's name too.
     package var name: String { json["name"].text }
     var services: [JSONMember] { json["services"].members }
+
+    /// Those of the active profiles.
+    package var serviceNames: [String] { services.map(\.key) }
+
+    /// The profiles of a service.
+    package func profiles(of service: String) -> [String] {
+        (json["services"]?[service]?["profiles"]).texts
+    }
+
+    /// These services, and all that they depend on.
+    package func withDependencies(_ names: [String]) -> Set<String> {
+        var (all, open) = (Set(names), names)
+        while let name = open.popLast() {
+            open += (json["services"]?[name]?["depends_on"]).members.map(\.key).filter {
+                all.insert($0).inserted
+            }
+        }
+        return all
+    }
+
+    /// Sets the replicas of a service, or returns why that is not possible.
+    package mutating func scale(_ name: String, to count: Int) -> String? {
+        guard let service = json["services"]?[name] else {
+            return "the project has no active service \(name)"
+        }
+        if (service["deploy"]?["mode"]).text.hasPrefix("global") {
+            return "\(name) is global, and has one task on each node"
+        }
+        if count > 1, service["container_name"].isSet {
+            return "\(name) has a container_name; remove it to run several replicas"
+        }
+        json.set(["services", name, "scale"], to: .integer(count))
+        return nil
+    }
 
     /// The name of one of its services in the swarm.
     package func swarmName(of service: String) -> String { "\(name)_\(service.asSwarmName)" }

@@ -32,7 +32,10 @@ package struct Stack: Sendable {
     /// Maps each key, or adds a remark about it.
     package init(_ project: Project, in surroundings: Surroundings) {
         let mapping = ProjectMapping(project, surroundings)
-        let all = mapping.mapServices()
+        let all = mapping.mapServices().filter {
+            surroundings.options.selected?.contains($0.name) != false
+        }
+        if surroundings.options.selected != nil { mapping.keep(all) }
         mapping.checkOwner()
         mapping.checkContainers()
         differences = Differences.lines(for: all)

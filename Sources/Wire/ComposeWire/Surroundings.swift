@@ -13,6 +13,12 @@ package struct Surroundings: Sendable {
         package var isPlan = false
         /// Whether the client's config.json has `proxies`, which Compose passes on to containers.
         package var hasProxies = false
+        /// The services to write, by their names in the project; nil for all.
+        package var selected: Set<String>?
+        /// Whether a service is built although its Dockerfile seems to be missing.
+        package var buildsAll = false
+        /// The paths of the Compose files.
+        package var files: [String] = []
         /// The private directory for the files of `Stack.contents`.
         package var scratch = "."
     }

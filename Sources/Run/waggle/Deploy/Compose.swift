@@ -28,7 +28,7 @@ struct Compose: Sendable {
         "compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml",
     ]
 
-    private let options: ProjectOptions
+    private var options: ProjectOptions
     /// The file that `-f -` stands for, since Compose runs more than once.
     let input: String
 
@@ -50,12 +50,26 @@ struct Compose: Sendable {
 
     private var envFiles: [String] { options.envFile.map { "--env-file=\($0)" } }
 
-    /// The project's directory, without symbolic links; Compose does not print it.
-    var folder: String {
-        let listed =
-            options.file.isEmpty
+    private var listed: [String] {
+        options.file.isEmpty
             ? Console.environment["COMPOSE_FILE"]?.split(separator: ":").map { String($0) } ?? []
             : options.file
+    }
+
+    /// The paths of its files, which Compose does not print either.
+    var files: [String] {
+        guard listed.isEmpty else {
+            return listed.map {
+                $0 == "-" ? $0 : URL(filePath: Console.absolute($0)).standardized.path
+            }
+        }
+        let folder = folder
+        return [Self.fileNames, Self.fileNames.map { $0.replacingText(".y", by: ".override.y") }]
+            .compactMap { $0.map { "\(folder)/\($0)" }.first(where: Console.exists) }
+    }
+
+    /// The project's directory, without symbolic links; Compose does not print it.
+    var folder: String {
         let parents = sequence(first: URL(filePath: Console.absolute(""))) {
             $0.path == "/" ? nil : $0.deletingLastPathComponent()
         }
@@ -70,10 +84,25 @@ struct Compose: Sendable {
         return URL(filePath: Console.absolute(found ?? "")).resolvingSymlinksInPath().path
     }
 
-    func project() throws -> Project {
+    /// Adds profiles; with the option, Compose no longer reads them from its environment.
+    mutating func enable(_ profiles: [String]) {
+        if options.profile.isEmpty {
+            options.profile =
+                Console.environment["COMPOSE_PROFILES"]?.split(separator: ",").map { String($0) }
+                ?? []
+        }
+        options.profile += profiles
+    }
+
+    /// `services`: only these, whatever their profiles.
+    func project(_ services: [String] = []) throws -> Project {
         Project(
             try JSONValue(
-                parsing: try ask(words + ["config", "--format", "json"], input, warns: true)
+                parsing: try ask(
+                    words + ["config", "--format", "json", "--"] + services,
+                    input,
+                    warns: services.isEmpty
+                )
             )
         )
     }

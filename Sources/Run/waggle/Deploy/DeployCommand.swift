@@ -14,7 +14,8 @@ struct DeployCommand: AsyncParsableCommand {
         usage: """
             waggle deploy [--file <file> ...] [--project-name <project-name>] [--env-file <env-file> ...] \
             [--profile <profile> ...] [--project-directory <project-directory>] [--pull <pull>] [--remove-orphans] \
-            [--take-over] [--accept-difference] [--detach] [--print] [--plan] [--socket <socket>]
+            [--take-over] [--accept-difference] [--detach] [--print] [--plan] [--no-deps] [--force-recreate] \
+            [--scale <service=number> ...] [--build] [--socket <socket>] [<service> ...]
             """,
         discussion: """
             Run it on a manager, where you would run 'docker compose up'. It exits with 0 once all services run or \
@@ -40,27 +41,38 @@ struct DeployCommand: AsyncParsableCommand {
     var print = false
     @Flag(help: "Show what would change, as 'waggle plan' does.")
     var plan = false
+    @OptionGroup var choice: ServiceChoice
+
+    @Flag(help: "Fail if a Dockerfile is missing; each deploy builds the images anyway.")
+    var build = false
+
     @OptionGroup var socket: SocketOption
 
     func validate() throws {
         if print, plan { throw ValidationError("use --print or --plan, not both") }
+        if takeOver, !choice.service.isEmpty {
+            throw ValidationError("--take-over moves the whole project, so name no service")
+        }
     }
 
     func run() async throws {
-        let compose = try Compose(options)
+        let found = try Compose(options)
         // The origin of a large image takes its time.
         let client = APIClient(
             socketPath: socket.daemon().client.socketPath,
             timeoutMilliseconds: 600_000
         )
         let daemon = LocalAPI(client: client, words: ["deploy"])
-        async let parsed = onThread { try compose.project() }
-        var around = try await Surroundings(daemon, folder: compose.folder)
-        let project = try await parsed
+        async let parsed = onThread { [choice] in try choice.project(by: found) }
+        var around = try await Surroundings(daemon, folder: found.folder)
+        let (project, compose) = try await parsed
         (around.options.pull, around.options.takesOver, around.options.isPlan) = (
             pull?.rawValue, takeOver, plan
         )
         around.options.acceptsDifference = acceptDifference
+        around.options.selected = choice.selection(in: project)
+        around.options.buildsAll = build
+        around.options.files = compose.files
         try await around.read(for: project, daemon)
         if print { return try show(Stack(project, in: around)) }
 
@@ -72,6 +84,12 @@ struct DeployCommand: AsyncParsableCommand {
             daemon,
             removesOrphans: removeOrphans
         )
+        deploy.options.recreated = choice.recreated(in: project).map(project.swarmName)
+        if plan, choice.forceRecreate {
+            Console.complain(
+                "note: beyond this plan, --force-recreate replaces the tasks of \(choice.recreated(in: project).joined(separator: ", "))"
+            )
+        }
         if !plan { try await deploy.getImages() }
         for line in deploy.stack.differences { Console.complain("note: \(line)") }
         var driver = DeployDriver(deploy, socket.daemon(for: "deploy"))

@@ -31,8 +31,11 @@ struct ProjectDeploy: Sendable {
         stack = Stack(project, in: around)
         try stack.check()
         options.externalVolumes = project.externalVolumes
+        options.leftOut = project.serviceNames.filter {
+            around.options.selected?.contains($0) == false
+        }.map(project.swarmName)
         var others = Set(around.services.filter { $0.stack == project.name }.map(\.name))
-        others.subtract(stack.services.map { project.swarmName(of: $0.name) })
+        others.subtract(project.serviceNames.map(project.swarmName))
         if !others.isEmpty { others.subtract(try compose.allServices().map(project.swarmName)) }
         if removesOrphans {
             orphans = others.sorted()

@@ -63,6 +63,15 @@ final class ProjectMapping {
         return all
     }
 
+    /// Leaves only these services in the stack, with their secrets and configs.
+    func keep(_ chosen: [ServiceMapping]) {
+        stack["services"] = .object(chosen.map { JSONMember($0.name.asSwarmName, $0.json) })
+        for section in ["secrets", "configs"] where stack[section] != .none {
+            let used = chosen.flatMap { $0.json[section].elements.map { $0["source"].text } }
+            stack[section] = .object(stack[section].members.filter { used.contains($0.key) })
+        }
+    }
+
     /// Keeps the services on this node that have to be where another one is.
     private func spreadTies(among all: [ServiceMapping]) {
         if let watcher = all.first(where: \.hasDockerSocket) {

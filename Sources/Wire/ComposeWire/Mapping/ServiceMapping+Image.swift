@@ -69,7 +69,7 @@ extension ServiceMapping {
     /// People also get a project's Compose file without its sources, and Compose then pulls the image.
     private func builds(_ service: JSONValue) -> Bool {
         service["build"].isSet
-            && (!service["image"].isSet
+            && (!service["image"].isSet || around.options.buildsAll
                 || Project.dockerfile(of: service["build"]).flatMap { around.paths[$0] } != .missing)
     }
 
