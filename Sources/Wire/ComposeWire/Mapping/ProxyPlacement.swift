@@ -44,9 +44,9 @@ struct ProxyPlacement {
     private func advice(for service: ServiceMapping, _ host: String) -> String {
         if service.summary.tie != nil { return "deploy both projects on one node" }
         let move =
-            hasData(service, outside: host)
-            ? "move its data there with 'waggle volume move', and " : ""
-        return move + "set deploy: placement: constraints to [node.hostname==\(host)]"
+            ", deploy with --detach, and run 'waggle volume move \(service.fullName).1 \(host)'"
+        return "set deploy: placement: constraints to [node.hostname==\(host)]"
+            + (hasData(service, outside: host) ? move : "")
     }
 
     private func proxy(of service: ServiceMapping) -> DeployedService? {

@@ -22,10 +22,10 @@ project edge "services: {proxy: {$box, volumes: ['/run/docker.sock:/run/docker.s
 check "a proxy is deployed" up
 check "the service has data" docker exec shop_web.1 sh -c 'echo row > /data/file'
 cd "$work/shop" || exit
-check "it is told how to get to the proxy" prints "node.hostname==node1.*waggle volume move|waggle volume move.*node.hostname==node1" up
-check "its data is moved" waggle_on 1 volume move shop_web.1 node1
+check "it is told how to get to the proxy" prints "node.hostname==node1.*--detach.*'waggle volume move shop_web.1 node1'" up
 sed -i s/node2/node1/ compose.yaml
-check "and its constraint is set" up
+check "its constraint is set" up --detach
+check "and its data is moved" waggle_on 1 volume move shop_web.1 node1
 check "the proxy's socket shows it" prints shop_web docker ps
 check "with its data" prints row docker exec shop_web.1 cat /data/file
 
