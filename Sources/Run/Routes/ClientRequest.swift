@@ -30,13 +30,15 @@ struct ClientRequest: Sendable {
     /// Nil unless the body is JSON.
     var json: JSONValue? { try? JSONValue(parsing: body, limits: .request) }
 
+    /// The command line of a client on this machine.
+    var command: [String] { http.peer.map { ProcessWatch.command(of: $0.processID) } ?? [] }
+
     /// Whether the client is a `docker inspect` on this machine.
     ///
     /// Its request for a container equals that of `docker exec`, but only after a 404 does it ask
     /// for a task, with the types that users' templates expect.
     var isOfInspectCommand: Bool {
-        let words = http.peer.map { ProcessWatch.command(of: $0.processID) } ?? []
-        return words.first { ["inspect", "exec", "logs", "cp", "top"].contains($0) } == "inspect"
+        command.first { ["inspect", "exec", "logs", "cp", "top"].contains($0) } == "inspect"
     }
 
     var body: [UInt8] {

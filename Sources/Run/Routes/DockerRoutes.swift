@@ -45,6 +45,13 @@ package struct DockerRoutes: Sendable {
             let versions = await swarm.engine.versions(for: DockerVersion(in: http.path))
             let request = try ClientRequest(http, versions: versions)
             if !request.route.isOpen { try access.check(http.peer) }
+            let compose = ComposeRoutes(swarm: swarm, request: request)
+            if let answer = try await SlotRoutes(compose)?.answer(by: {
+                (request, task) throws(DockerFault) in try await pass(request, input, to: task)
+            }) {
+                return answer
+            }
+            if let reply = try await compose.reply(containers) { return whole(reply) }
             return switch request.route.responder {
             case .node, .swarm: await decide(request, input)
             case .anyEngine, .localEngine: await pass(request, input)
@@ -76,7 +83,10 @@ package struct DockerRoutes: Sendable {
             return whole(.failure(manager?.faultWithoutLeader ?? .noLeader))
         }
         switch answer {
-        case .reply(let reply): return whole(reply)
+        case .reply(let reply):
+            return whole(
+                await ComposeRoutes(swarm: swarm, request: request).labelling(network: reply)
+            )
         case .propose(let commands, let reply):
             do { try await swarm.hold(node.image, for: commands) } catch {
                 return whole(.failure(error))
@@ -94,10 +104,11 @@ package struct DockerRoutes: Sendable {
             }
             return SwarmLogs(swarm: swarm, manager: manager, request: request).answer
         case .events(let wanted):
-            let sources = [manager?.events.log, swarm.parts?.node.containers.events.log].compactMap
-            {
-                $0.map { EventLog.Reader($0, hasHistory: wanted.since != nil) }
-            }
+            let slots = ProjectFilter(docker) == nil ? nil : manager?.events.slots
+            let sources = [slots, manager?.events.log, swarm.parts?.node.containers.events.log]
+                .compactMap {
+                    $0.map { EventLog.Reader($0, hasHistory: wanted.since != nil) }
+                }
             var begin: (@Sendable () async throws -> HTTPCall)?
             if let engine = try? await swarm.engine.proxy(within: .seconds(3)) {
                 begin = { try await engine.begin(request.withoutAccept) }
@@ -105,7 +116,13 @@ package struct DockerRoutes: Sendable {
             if manager == nil, begin == nil { return await pass(request, input) }
             return SwarmEvents(
                 sources: sources,
-                containers: { [swarm] in swarm.containers },
+                describe: { [swarm] event in
+                    let projects = slots == nil ? [] : swarm.manager?.state.projects ?? []
+                    return ProjectFilter.isTask(
+                        labelled: event["Actor"]?["Attributes"],
+                        of: projects
+                    ) ? .none : swarm.containers.describe(event: event)
+                },
                 request: wanted,
                 format: EventFormat(accept: request.http.header("Accept"), docker.version),
                 engine: begin
@@ -154,7 +171,6 @@ package struct DockerRoutes: Sendable {
 
     private func pass(_ request: ClientRequest, _ input: APIInput) async -> APIAnswer {
         do throws(DockerFault) {
-            var request = request
             if case .exec(let id, _) = request.route, let task = remote.task(ofExec: id) {
                 return try await remote.answer(request, input, for: task)
             }
@@ -164,15 +180,27 @@ package struct DockerRoutes: Sendable {
                         .json(task.asContainer(in: swarm.manager?.state ?? ClusterState()))
                     )
                 }
-                guard task.node == swarm.member?.id else {
-                    return try await remote.answer(request, input, for: task)
-                }
-                request = request.with(container: task.status.container?.id)
+                return try await pass(request, input, to: task)
             }
             return try await containers.answer(request, input, try await swarm.engine.proxy())
         } catch {
             return whole(.failure(error))
         }
+    }
+
+    private func pass(
+        _ request: ClientRequest,
+        _ input: APIInput,
+        to task: SwarmTask
+    ) async throws(DockerFault) -> APIAnswer {
+        guard task.node == swarm.member?.id else {
+            return try await remote.answer(request, input, for: task)
+        }
+        return try await containers.answer(
+            request.with(container: task.status.container?.id),
+            input,
+            try await swarm.engine.proxy()
+        )
     }
 
     /// The task that a request names; a container of this node's engine comes first.

@@ -5,8 +5,7 @@ import SwarmCore
 package struct DeployedService: Sendable {
     static let nodeLabel = ServiceLabel.projectNode
     static let folderLabel = ServiceLabel.projectFolder
-    /// The id that its image had on the manager.
-    static let imageLabel = ServiceLabel.projectPrefix + "image"
+    static let imageLabel = ServiceLabel.projectImage
     /// Among the container's labels: it changes with the services whose updates restart this one.
     static let dependenciesLabel = ServiceLabel.projectPrefix + "dependencies"
     static let stackLabel = "com.docker.stack.namespace"

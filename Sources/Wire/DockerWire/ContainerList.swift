@@ -51,7 +51,11 @@ package struct ContainerList: Sendable {
                 exposed: exposed[container["ImageID"]?.stringValue ?? ""] ?? []
             )
         }
-        return .array(Array(described.filter(admits).prefix(limit)))
+        return filtered(described)
+    }
+
+    func filtered(_ all: [JSONValue]) -> JSONValue {
+        .array(Array(all.filter(admits).prefix(limit)))
     }
 
     private func admits(_ container: JSONValue) -> Bool {

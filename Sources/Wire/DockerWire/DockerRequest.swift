@@ -1,5 +1,5 @@
 import JSONWire
-import SwarmCore
+package import SwarmCore
 
 /// A request to the Docker Engine API, without its transport.
 package struct DockerRequest: Sendable {
@@ -82,7 +82,7 @@ package struct DockerRequest: Sendable {
     }
 
     /// A time in the query; nil if there is none.
-    func time(_ name: String) throws(DockerFault) -> Timestamp? {
+    package func time(_ name: String) throws(DockerFault) -> Timestamp? {
         let text = parameter(name) ?? ""
         if text == "" || text == "0" { return nil }
         guard let time = ClientTime.timestamp(text) else {

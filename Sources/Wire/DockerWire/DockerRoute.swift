@@ -11,7 +11,7 @@ package enum DockerRoute: Hashable, Sendable {
     case container(String, ContainerAction)
     case exec(String, ExecAction)
     case image(ImageAction)
-    case commit, diskUsage, pruneVolumes
+    case commit, diskUsage, listVolumes, createVolume, inspectVolume, pruneVolumes
     case removeVolume(String)
     /// A step of `waggle import`, below `importPrefix`.
     case importing(String)
@@ -94,6 +94,8 @@ package enum DockerRoute: Hashable, Sendable {
         case ("POST", "commit", "", ""): self = .commit
         case ("GET", "system", "df", ""): self = .diskUsage
         case ("POST", "volumes", "prune", ""): self = .pruneVolumes
+        case ("GET", "volumes", _, ""): self = name == "" ? .listVolumes : .inspectVolume
+        case ("POST", "volumes", "create", ""): self = .createVolume
         case ("DELETE", "volumes", _, ""): self = .removeVolume(name)
         case ("POST", "networks", "create", ""): self = .createNetwork
         case ("POST", "networks", _, "connect"): self = .connect(network: name, isConnecting: true)
@@ -121,7 +123,7 @@ package enum DockerRoute: Hashable, Sendable {
         case .ping, .version, .info, .events: .node
         case .swarm, .connect, .createNetwork, .importing: .swarm
         case .container(_, let action)
-        where [.inspect, .logs, .top, .copyOut, .copyIn, .exec].contains(action): .anyEngine
+        where [.inspect, .logs, .top, .stats, .copyOut, .copyIn, .exec].contains(action): .anyEngine
         case .exec(let id, _) where id.allSatisfy(\.isHexDigit): .anyEngine
         default: .localEngine
         }
@@ -138,7 +140,8 @@ package enum DockerRoute: Hashable, Sendable {
         case .exec, .image, .commit, .diskUsage, .pruneVolumes, .removeVolume, .other:
             hasUpgrade ? .raw : .streamed
         case .ping, .version, .info, .events, .swarm, .connect, .createNetwork, .container,
-            .listContainers, .createContainer, .pruneContainers, .importing:
+            .listContainers, .createContainer, .pruneContainers, .importing, .listVolumes,
+            .createVolume, .inspectVolume:
             .collected
         }
     }

@@ -181,7 +181,7 @@ extension LocalContainers {
     }
 
     /// `place`: nil for a container that does not run.
-    private static func endpoint(
+    static func endpoint(
         _ network: String,
         _ place: TaskAttachment?,
         of task: TaskID

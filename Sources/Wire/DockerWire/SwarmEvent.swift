@@ -5,7 +5,7 @@ package import SwarmCore
 /// A change of one of the swarm's objects or of a container's networks, as `docker events` shows it.
 package struct SwarmEvent: Sendable {
     enum Action: String {
-        case create, update, remove, connect, disconnect
+        case create, update, remove, connect, disconnect, start, die
     }
 
     /// Thousands of events may wait for a reader, and some names have no limit.
@@ -22,7 +22,10 @@ package struct SwarmEvent: Sendable {
     /// The container that has joined or left a network.
     private var container: String?
 
-    var scope: String { container == nil ? "swarm" : "local" }
+    /// The labels of a project's slot.
+    private var labels: Labels?
+
+    var scope: String { container == nil && labels == nil ? "swarm" : "local" }
 
     /// A container of this node has joined a network of the swarm, or has left it.
     package init(_ network: Network, container: String, isConnected: Bool, at time: Timestamp) {
@@ -30,6 +33,30 @@ package struct SwarmEvent: Sendable {
         (id, name, differences) = ("\(network.id)", network.name, [])
         self.time = time
         self.container = container
+    }
+
+    /// The start and the end of a container in a project's slot.
+    package static func ofSlots(
+        _ change: Change,
+        in state: ClusterState,
+        at time: Timestamp
+    ) -> [SwarmEvent] {
+        guard let (slot, task, hasStarted, hasEnded) = state.slotEvent(for: change) else {
+            return []
+        }
+        let entry = SlotDescription(slot, in: state)
+        var end = SwarmEvent(.die, of: entry, at: time)
+        end.labels?["exitCode"] = "\(task.status.container?.exitCode ?? 0)"
+        return (hasStarted ? [SwarmEvent(.start, of: entry, at: time)] : [])
+            + (hasEnded ? [end] : [])
+    }
+
+    private init(_ action: Action, of entry: SlotDescription, at time: Timestamp) {
+        (kind, id, name, differences) = ("container", entry.slot.id, entry.slot.name, [])
+        self.action = action
+        self.time = time
+        labels = entry.labels
+        labels?["image"] = entry.image
     }
 
     /// Returns nil if the change is not shown.
@@ -86,6 +113,9 @@ package struct SwarmEvent: Sendable {
 
     var attributes: [(name: String, value: String)] {
         var attributes = [(name: "name", value: name)]
+        for entry in labels?.entries ?? [] where entry.key != "name" {
+            attributes.append((entry.key, entry.value))
+        }
         if let container { attributes += [("container", container), ("type", "overlay")] }
         for (name, old, new) in differences {
             attributes.append(("\(name).new", new))
@@ -95,7 +125,7 @@ package struct SwarmEvent: Sendable {
     }
 
     var json: JSONValue {
-        [
+        var json: JSONValue = [
             "Type": .string(kind), "Action": .string(action.rawValue),
             "Actor": [
                 "ID": .string(id),
@@ -104,6 +134,9 @@ package struct SwarmEvent: Sendable {
             "scope": .string(scope), "time": .integer(time.nanoseconds / 1_000_000_000),
             "timeNano": .integer(time.nanoseconds),
         ]
+        // Compose 2 reads the older fields.
+        if labels != nil { (json["status"], json["id"]) = (json["Action"], .string(id)) }
+        return json
     }
 }
 

@@ -54,6 +54,7 @@ enum SessionSamples {
         welcome.wantsRenewal = true
         welcome.volumes = ["data"]
         welcome.projectVolumes = [projectVolume(on: node)]
+        welcome.projects = ["shop"]
         welcome.level = .current
         let task = try #require(TaskID("task1"))
         return [

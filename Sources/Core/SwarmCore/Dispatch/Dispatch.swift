@@ -115,7 +115,7 @@ package struct Dispatch: ~Copyable, Engine {
             return
         }
         for change in changes { note(change) }
-        if changes.contains(where: new.mayChangeProjectVolumes) { renewWelcome() }
+        if changes.contains(where: new.mayChangeProjects) { renewWelcome() }
     }
 
     private mutating func note(_ change: Change) {

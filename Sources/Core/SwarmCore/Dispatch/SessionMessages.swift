@@ -150,6 +150,8 @@ package struct Welcome: Hashable, Sendable {
     package var volumes: [String] = []
     /// The homes of projects' volumes.
     package var projectVolumes: [ProjectVolume] = []
+    /// The names of the deployed projects.
+    package var projects: [String] = []
 
     package init() {}
 }

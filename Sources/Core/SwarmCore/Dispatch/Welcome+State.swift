@@ -9,6 +9,8 @@ extension Welcome {
         level = .current
         volumes = VolumeNames.fitted(state.volumeSources)
         projectVolumes = state.projectVolumes
+        // A service's name has at most 63 bytes, so these fit.
+        projects = Array(state.projects.filter { $0.utf8.count < 63 }.prefix(2_000))
         period = NodeWatch.period(state)
         guard let cluster = state.cluster?.value else { return }
         keys = cluster.keys

@@ -4,6 +4,8 @@ extension ServiceLabel {
     package static let projectNode = projectPrefix + "node"
     /// The project's directory on that node.
     package static let projectFolder = projectPrefix + "folder"
+    /// The id that its image had there.
+    package static let projectImage = projectPrefix + "image"
     /// Set if the Compose file asks for replicas that share a named volume.
     package static let sharesVolumes = projectPrefix + "shares"
     /// The service's name in the Compose file, if the swarm has to spell it otherwise.
@@ -18,7 +20,7 @@ extension ServiceLabel {
     package static let projectCheck = projectPrefix + "check"
     /// The paths of the Compose files, with commas between them.
     package static let projectFiles = projectPrefix + "files"
-    /// `KEY=NAME` for each of the project's networks that has its own name, with commas between them.
+    /// `KEY=NAME` for each of its networks that has its own name, with commas between them.
     package static let projectNetworks = projectPrefix + "networks"
     /// The `ImageBuild`s of an image that nodes pull, which the API adds and hides.
     package static let pulledBuilds = projectPrefix + "builds"
@@ -50,6 +52,13 @@ extension Annotations {
     package func containerName(_ number: UInt64) -> String {
         (number == 1 ? labels[ServiceLabel.projectContainer] : nil)
             ?? "\(stack)-\(composeName)-\(number)"
+    }
+
+    /// The key in the Compose file of a network with its own name.
+    package func key(ofNetwork name: String) -> String? {
+        labels[ServiceLabel.projectNetworks]?.split(separator: ",").first {
+            $0.hasSuffix("=" + name)
+        }.map { String($0.dropLast(name.count + 1)) }
     }
 
     var restartsWith: [String] {
@@ -84,6 +93,11 @@ extension ClusterState {
     /// Whether `waggle deploy` has written a service of this stack.
     package func isDeployed(_ project: String) -> Bool {
         services.contains { $1.value.spec.annotations.stack == project && $1.value.isOfProject }
+    }
+
+    /// Those services.
+    package func services(ofProject project: String) -> [Service] {
+        services(inStack: project).map(\.value).filter(\.isOfProject)
     }
 
     /// The names of all such stacks.

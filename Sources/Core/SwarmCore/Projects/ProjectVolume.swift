@@ -75,15 +75,16 @@ extension ClusterState {
         }
     }
 
-    /// Whether `projectVolumes` has to be derived again.
-    func mayChangeProjectVolumes(_ change: Change) -> Bool {
+    /// Whether `projects` and `projectVolumes` have to be derived again.
+    func mayChangeProjects(_ change: Change) -> Bool {
         switch change.content {
         case .volume: true
         case .service(let step):
-            [step.old, step.new].contains {
-                $0?.value.template.value.hasMounts == true
-                    && $0?.value.spec.annotations.isProject == true
-            }
+            (step.old?.value.isOfProject == true) != (step.new?.value.isOfProject == true)
+                || [step.old, step.new].contains {
+                    $0?.value.template.value.hasMounts == true
+                        && $0?.value.spec.annotations.isProject == true
+                }
         case .task(let step):
             step.new?.value.observed == .assigned && step.new?.value.volumes.isEmpty == false
         default: false

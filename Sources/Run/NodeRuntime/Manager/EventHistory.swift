@@ -16,6 +16,8 @@ package final class EventHistory: Sendable {
 
     /// The events for `docker events`.
     package let log = EventLog()
+    /// Those of projects' slots, for clients that ask by Compose's label.
+    package let slots = EventLog()
     private let content = Mutex(Content())
 
     package init() {}
@@ -26,6 +28,7 @@ package final class EventHistory: Sendable {
             defer { content.seen = store.state.applied }
             // A manager that was far behind gets a snapshot in place of the changes.
             guard case .changes(let changes, _) = store.changes(after: content.seen) else {
+                slots.addGap()
                 return log.addGap()
             }
             content.pageEvents += changes.compactMap { change in
@@ -37,6 +40,7 @@ package final class EventHistory: Sendable {
             }
             let (calendar, now) = (store.state.calendar, Timestamp.now)
             log.add(changes.compactMap { SwarmEvent($0, by: calendar, at: now) })
+            slots.add(changes.flatMap { SwarmEvent.ofSlots($0, in: store.state, at: now) })
         }
     }
 

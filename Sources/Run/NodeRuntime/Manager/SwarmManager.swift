@@ -378,6 +378,7 @@ package final class SwarmManager: Sendable {
         late.set(nil)
         board.close()
         events.log.close()
+        events.slots.close()
     }
 }
 

@@ -174,10 +174,10 @@ final class ContainerRoutes: Sendable {
 
     // MARK: Descriptions
 
-    private func list(
+    func list(
         _ request: ClientRequest,
         _ proxy: EngineProxy
-    ) async throws -> DockerReply {
+    ) async throws(DockerFault) -> DockerReply {
         let list = try ContainerList(request.docker)
         var request = request
         request.query = list.query

@@ -11,8 +11,8 @@ import Waiting
 /// The events of the swarm and of this node's container engine, as one stream.
 struct SwarmEvents: Sendable {
     let sources: [EventLog.Reader]
-    /// What the node knows of its containers at the moment.
-    let containers: @Sendable () -> LocalContainers
+    /// One of the engine's events as the client sees it; nil if it does not.
+    let describe: @Sendable (JSONValue) -> JSONValue?
     let request: EventRequest
     let format: EventFormat
     /// Asks the engine for its own events; nil without one.
@@ -51,7 +51,7 @@ struct SwarmEvents: Sendable {
         _ = try await call.head()
         var lines = JSONLines(call)
         while let event = try await lines.next() {
-            guard let event = containers().describe(event: event) else { continue }
+            guard let event = describe(event) else { continue }
             try await output.write(format.separator + event.bytes + [0x0a])
         }
     }

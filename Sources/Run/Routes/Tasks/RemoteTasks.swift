@@ -43,6 +43,14 @@ final class RemoteTasks: Sendable {
         _ input: APIInput,
         for task: SwarmTask
     ) async throws(DockerFault) -> APIAnswer {
+        if case .container(_, .stats) = request.route,
+            let node = task.node.flatMap({ swarm.manager?.state.node($0) }), node.level < .sweeps
+        {
+            throw DockerFault(
+                501,
+                "to read the statistics of \(task.displayName) from here, upgrade Waggle on \(node.hostname)"
+            )
+        }
         let call = try await call(for: task)
         let head = TaskCall.Head(request, from: swarm.settings.facts.name)
         swarm.logger.info(

@@ -144,6 +144,7 @@ extension Welcome: WireMessage {
         coder.number(9, &level.number)
         coder.texts(10, &volumes)
         coder.messages(11, &projectVolumes)
+        coder.texts(12, &projects)
     }
 }
 

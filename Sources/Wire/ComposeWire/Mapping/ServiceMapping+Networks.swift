@@ -45,6 +45,10 @@ extension ServiceMapping {
                 )
             }
             json.set(["networks", network], to: [:])
+            let full = (shared.stack["networks"]?[network]?["name"]).text
+            if full != "\(shared.project.name)_\(network)" {
+                extend(label: ServiceLabel.projectNetworks, by: "\(network)=\(full)")
+            }
             for alias in options["aliases"].texts + aliases { add(alias: alias, on: network) }
         }
         mapNetworkMode()

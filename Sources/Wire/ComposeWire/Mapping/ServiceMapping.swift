@@ -73,6 +73,7 @@ final class ServiceMapping {
         fingerprint = "\(container)".fingerprint
         set(label: DeployedService.nodeLabel, to: around.node)
         set(label: DeployedService.folderLabel, to: around.folder)
+        for path in around.options.files { extend(label: ServiceLabel.projectFiles, by: path) }
         let defaults = ProjectDefaults.labels.filter { label($0.key) == nil }
         for (key, value, _) in defaults {
             set(label: key, to: value)

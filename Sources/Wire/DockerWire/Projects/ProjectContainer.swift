@@ -18,21 +18,26 @@ struct ProjectContainer {
         guard service.isProject else { return nil }
         labels = [
             JSONMember(
-                "com.docker.compose.project",
-                .string(service.labels["com.docker.stack.namespace"] ?? "")
+                ComposeLabel.project,
+                .string(service.stack)
             ),
-            JSONMember("com.docker.compose.service", .string(service.composeName)),
-            JSONMember("com.docker.compose.container-number", .string("\(max(task.slot, 1))")),
+            JSONMember(ComposeLabel.service, .string(service.composeName)),
+            JSONMember(ComposeLabel.number, .string("\(max(task.slot, 1))")),
         ]
         let current = task.service.flatMap { assignment.services[$0] }
-        var ports = (current?.ports ?? []).map {
+        exposed = Self.exposed(current?.exposed ?? "", beside: current?.ports ?? [])
+    }
+
+    /// Reads the label `waggle.project.expose`.
+    static func exposed(_ label: String, beside configs: [PortConfig]) -> [String] {
+        var ports = configs.map {
             "\($0.target)/\(Names.transport.name($0.transport))"
         }
-        for entry in (current?.exposed ?? "").split(separator: ",")
+        for entry in label.split(separator: ",")
         where ports.count < Self.portsMax {
             guard let (range, transport) = PortBinding.ports(String(entry)) else { continue }
             ports += range.prefix(Self.portsMax).map { "\($0)/\(transport.rawValue)" }
         }
-        exposed = ports
+        return ports
     }
 }

@@ -1,0 +1,105 @@
+import DockerWire
+import HTTPAPI
+import JSONWire
+import NodeRuntime
+import SwarmCore
+
+/// A request for one container, whose name or id is that of a project's slot.
+struct SlotRoutes {
+    private let compose: ComposeRoutes
+    private let name: String
+    private let action: DockerRoute.ContainerAction
+    private let state: ClusterState
+    private let slots: [ProjectSlot]
+
+    /// Returns nil for any other request.
+    init?(_ compose: ComposeRoutes) {
+        switch compose.request.route {
+        case .container(let name, let action): (self.name, self.action) = (name, action)
+        case .commit:
+            (name, action) = (
+                compose.request.query.first { $0.name == "container" }?.value ?? "", .other
+            )
+        default: return nil
+        }
+        guard let state = compose.swarm.manager?.state else { return nil }
+        slots = state.slots(named: name)
+        if slots.isEmpty { return nil }
+        self.compose = compose
+        self.state = state
+    }
+
+    /// Returns nil if a container of the engine, or a service, has that name too.
+    func answer(
+        by pass: (ClientRequest, SwarmTask) async throws(DockerFault) -> APIAnswer
+    ) async throws(DockerFault) -> APIAnswer? {
+        var request = compose.request
+        let slot = slots[0]
+        if name == slot.name, try await isOtherObject() { return nil }
+        guard slots.count == 1 else {
+            throw DockerFault(
+                409,
+                "\(name) is ambiguous; use \(slots.map { "\($0.service.name).\($0.number)" }.joined(separator: " or "))"
+            )
+        }
+        let entry = SlotDescription(slot, in: state)
+        if action == .inspect {
+            return .whole(APIResponse(.json(entry.inspected), common: compose.swarm.headers))
+        }
+        guard request.route.responder == .anyEngine else {
+            throw DockerFault(
+                refusing: action == .remove ? "remove" : request.docker.path.last ?? "",
+                of: slot
+            )
+        }
+        guard let task = slot.task,
+            slot.condition == .running || entry.lostNode != nil || ![.exec, .top].contains(action)
+        else {
+            if action == .logs {
+                return .whole(APIResponse(DockerReply(), common: compose.swarm.headers))
+            }
+            throw DockerFault(
+                409,
+                slot.service.stopNotice
+                    ?? "\(slot.name) is not running; see 'docker service ps \(slot.service.name)'"
+            )
+        }
+        if action == .copyIn, !task.isLive,
+            case let path = (request.query.first { $0.name == "path" }?.value ?? "") + "/",
+            !slot.mounts.contains(where: { $0.kind != .tmpfs && path.hasPrefix($0.target + "/") })
+        {
+            throw DockerFault(
+                409,
+                "\(slot.name) is not running, and its next container would lack the copy; copy into a volume, or run 'waggle project start' first"
+            )
+        }
+        // Compose asks for the lines since a start, of which the managers have heard a moment later.
+        if action == .logs, (try? request.docker.time("since")) == entry.startedAt {
+            request.query.removeAll { $0.name == "since" }
+        }
+        do throws(DockerFault) {
+            if let node = entry.lostNode {
+                throw DockerFault(503, "cannot reach \(slot.name), since \(node) is down")
+            }
+            return try await pass(request, task)
+        } catch {
+            // With this status, Compose warns and goes on with the other logs.
+            throw action == .logs && error.status == 503 ? DockerFault(501, error.message) : error
+        }
+    }
+
+    private func isOtherObject() async throws(DockerFault) -> Bool {
+        if state.service(named: name) != nil, compose.request.isOfInspectCommand { return true }
+        // A manager needs no engine of its own to reach other nodes.
+        guard let proxy = try? await compose.swarm.engine.proxy() else { return false }
+        let reply = await proxy.call("GET", ["containers", name, "json"])
+        if reply == .noAnswer {
+            throw DockerFault(
+                503,
+                "the container engine does not say whether it has a container \(name); try again"
+            )
+        }
+        // The engine also takes a name such as `db` for the beginning of an id.
+        return reply.json?["Name"]?.stringValue == "/" + name
+    }
+}

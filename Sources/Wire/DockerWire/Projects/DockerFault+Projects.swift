@@ -1,0 +1,47 @@
+package import SwarmCore
+
+/// Refusals of Compose's requests for a deployed project.
+///
+/// They have the status 403, since Compose passes over some others. A request does not tell which command has sent it.
+extension DockerFault {
+    /// For a request that would change a slot's container; `action` is the last segment of its path, or `remove`.
+    package init(refusing action: String, of slot: ProjectSlot) {
+        let service = slot.service.spec.annotations
+        func command(_ verb: String) -> String {
+            "'waggle project \(verb) -p \(service.stack) \(service.composeName)'"
+        }
+        let down = "'waggle project down -p \(service.stack)'"
+        let advice =
+            switch action {
+            case "stop":
+                "use \(command("stop")), \(down) or 'waggle deploy', and add --no-deps to 'docker compose run'"
+            case "start", "unpause": "use \(command("start"))"
+            case "restart": "use \(command("restart"))"
+            case "pause": "use \(command("stop"))"
+            case "kill":
+                "use \(command("stop")), or send a signal with 'docker exec \(slot.name) kill -HUP 1'"
+            case "remove": "use \(down), or 'docker service rm \(service.name)'"
+            case "attach", "ws", "wait": "follow it with 'docker logs -f \(slot.name)'"
+            case "rename", "update": "change the Compose file, and run 'waggle deploy'"
+            default:
+                "use its task's container on the node that 'docker service ps \(service.name)' shows"
+            }
+        self.init(403, "\(slot.name) is part of the deployed project \(service.stack); \(advice)")
+    }
+
+    /// For a new container or network.
+    package static func deployed(_ project: String) -> DockerFault {
+        DockerFault(
+            403,
+            "the project \(project) is deployed on the swarm; change it with 'waggle deploy', and add --no-deps to 'docker compose run'"
+        )
+    }
+
+    /// For any request on a worker.
+    package static func needsManager(_ project: String) -> DockerFault {
+        DockerFault(
+            403,
+            "the project \(project) is deployed on the swarm, and this node is no manager; run 'docker compose', 'waggle project' or 'waggle deploy' on a manager, or choose another name with -p"
+        )
+    }
+}
