@@ -78,6 +78,8 @@ package struct StandaloneContainer: Hashable, Sendable {
     package var pause: String?
     /// The `NetworkMode` that the user wrote.
     package var mode = ""
+    /// The deployed project for which `docker compose run` has created it.
+    package var oneOffProject = ""
     package var connections: [Connection] = []
     package var setup = Setup()
 
@@ -108,7 +110,8 @@ package struct StandaloneContainer: Hashable, Sendable {
                 task: $0.task,
                 container: container,
                 network: $0.network,
-                address: $0.address
+                address: $0.address,
+                project: oneOffProject
             )
         }
         return task

@@ -43,6 +43,7 @@ extension StandaloneContainer {
             "resolvConf": .optional(setup.resolvConf),
         ]
         if hasGate { json["gate"] = true }
+        if oneOffProject != "" { json["oneOffProject"] = .string(oneOffProject) }
         let sysctls = setup.interfaceSettings.map {
             JSONMember("net/\($0.name)", .string($0.value))
         }
@@ -67,6 +68,7 @@ extension StandaloneContainer {
             KernelSetting(interfaceSysctl: $0.key, $0.value.stringValue ?? "")
         }
         mode = text("mode")
+        oneOffProject = text("oneOffProject")
         for network in json["networks"]?.arrayValue ?? [] {
             guard let task = TaskID(text("task", in: network)) else { return nil }
             var connection = Connection(task: task, network: text("name", in: network))

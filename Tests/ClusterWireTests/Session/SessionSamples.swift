@@ -26,7 +26,15 @@ enum SessionSamples {
             .askRoot, .join(join), .renew(Array("request".utf8)), .hello(hello),
             .describe(troubledNode),
             .report(.max, [TaskStatusReport(task: task, status: status)]), .beat, .leave,
-            .attach([AttachmentRequest(task: task, container: "c", network: "n", address: "a")]),
+            .attach([
+                AttachmentRequest(
+                    task: task,
+                    container: "c",
+                    network: "n",
+                    address: "a",
+                    project: "p"
+                )
+            ]),
             .openCall(CallID(high: .max, low: 1)), .callFrame(CallFrame(.system, [1, 2, 3])),
             .endCall("the container is gone"),
             .enlist(ManagerStatus(raftID: RaftID(0), address: "10.0.0.2:2377")),

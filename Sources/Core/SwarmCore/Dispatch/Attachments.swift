@@ -10,8 +10,17 @@ package struct AttachmentRequest: Hashable, Sendable {
     package var network: String
     /// The address that the user chose; empty for any.
     package var address: String
+    /// Set for a container of `docker compose run`.
+    package var project: String
 
-    package init(task: TaskID, container: String, network: String, address: String = "") {
+    package init(
+        task: TaskID,
+        container: String,
+        network: String,
+        address: String = "",
+        project: String = ""
+    ) {
+        self.project = project
         self.task = task
         self.container = container
         self.network = network
@@ -31,6 +40,7 @@ package struct AttachmentRequest: Hashable, Sendable {
             var request = request
             request.network = request.network.clipped(to: 128)
             request.address = request.address.clipped(to: 64)
+            request.project = request.project.clipped(to: 64)
             return request
         }
     }
@@ -68,7 +78,7 @@ package struct AttachmentPlan: Sendable {
                 continue
             }
             do throws(Rejection) {
-                try state.checkAttachment(request.task, to: node, config)
+                try state.checkAttachment(request.task, to: node, config, project: request.project)
                 commands.append(.attach(request.task, node, config, container: request.container))
                 room -= 1
             } catch {

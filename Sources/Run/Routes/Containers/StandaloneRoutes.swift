@@ -21,6 +21,10 @@ struct StandaloneRoutes: Sendable {
     // MARK: Creating
 
     func create(_ body: JSONValue, _ request: ClientRequest) async throws -> DockerReply? {
+        let project = body["Labels"]?[ComposeLabel.project]?.stringValue ?? ""
+        let isOneOff =
+            body["Labels"]?[ComposeLabel.oneOff] == "True" && state?.isDeployed(project) == true
+        let body = isOneOff ? Self.withoutLinks(body) : body
         guard let wanted = StandaloneRequest(body) else { return nil }
         var (local, connections): ([JSONMember], [StandaloneContainer.Connection]) = ([], [])
         for network in wanted.networks {
@@ -66,6 +70,7 @@ struct StandaloneRoutes: Sendable {
             user = reply.json?["Id"]?.stringValue
             var record = StandaloneContainer(id: id, container: user ?? "")
             (record.hasGate, record.mode, record.connections) = (hasGate, wanted.mode, connections)
+            if isOneOff { record.oneOffProject = project }
             for network in local where hasGate { try await join(network, record) }
             _ = try await containers.add(record)
             let warnings =
@@ -84,6 +89,16 @@ struct StandaloneRoutes: Sendable {
             guard (error as? EngineFault)?.status == 404 else { throw error }
             throw DockerFault(404, "No such image: \(body["Image"]?.stringValue ?? "")")
         }
+    }
+
+    /// The deploy has made a project's links aliases.
+    private static func withoutLinks(_ body: JSONValue) -> JSONValue {
+        var body = body
+        body["HostConfig"]?["Links"] = nil
+        for name in (body["NetworkingConfig"]?["EndpointsConfig"]).keys {
+            body["NetworkingConfig"]?["EndpointsConfig"]?[name]?["Links"] = nil
+        }
+        return body
     }
 
     // MARK: Starting and stopping

@@ -1,9 +1,11 @@
 import DockerWire
 import HTTPAPI
 import JSONWire
+import Manager
 import Node
 import NodeRuntime
 import SwarmCore
+import Waiting
 
 /// Lets `docker compose` read the projects of `waggle deploy`, and refuses what would change them.
 ///
@@ -126,7 +128,20 @@ struct ComposeRoutes: Sendable {
                 status: 201
             )
         }
-        throw .deployed(project)
+        guard kind == "True" else { throw .deployed(project) }
+        let image = try await swarm.engine.proxy().call(
+            "GET",
+            ["images"] + (body["Image"]?.stringValue ?? "").split(separator: "/").map { String($0) }
+                + ["json"]
+        )
+        guard image.status == 200 else { return image }
+        if let why = state.refusal(
+            ofOneOff: WritingContainer(creating: body, image: image.json?["Config"]),
+            on: swarm.member?.id ?? .none
+        ) {
+            throw DockerFault(403, why)
+        }
+        return nil
     }
 
     /// Compose warns of a volume without its labels.

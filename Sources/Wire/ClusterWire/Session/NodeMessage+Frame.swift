@@ -137,6 +137,7 @@ extension AttachmentRequest: WireMessage {
         coder.text(2, &container)
         coder.text(3, &network)
         coder.text(4, &address)
+        coder.text(5, &project)
     }
 }
 

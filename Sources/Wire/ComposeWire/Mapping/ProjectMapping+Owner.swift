@@ -1,4 +1,5 @@
 import JSONWire
+import SwarmCore
 
 /// Who else may have the project's name or data.
 extension ProjectMapping {
@@ -30,9 +31,15 @@ extension ProjectMapping {
     }
 
     /// Images that Compose has built pass the project's label on, so that alone says nothing.
+    ///
+    /// A one-off container is in the way only while Compose's own networks are.
     var composeContainers: [JSONValue] {
-        around.containers.filter {
-            $0["Labels"]?["com.docker.compose.project"] == .string(project.name)
+        let hasOwnNetwork = around.networks.contains {
+            $0["Scope"] != "swarm" && $0["Labels"]?[ComposeLabel.project] == .string(project.name)
+        }
+        return around.containers.filter {
+            (hasOwnNetwork || $0["Labels"]?[ComposeLabel.oneOff] != "True")
+                && $0["Labels"]?["com.docker.compose.project"] == .string(project.name)
                 && $0["Labels"]?["com.docker.compose.oneoff"] != .none
                 && $0["Labels"]?["com.docker.swarm.task.id"] == .none
         }

@@ -34,7 +34,8 @@ extension ClusterState {
         _ container: String,
         _ stamp: Stamp
     ) throws(Rejection) {
-        try checkAttachment(id, to: node, config)
+        // The leader has compared the project.
+        try checkAttachment(id, to: node, config, project: nil)
         var template = TaskTemplate()
         template.spec.runtime = .attachment(container: container)
         template.spec.networks = [config]
@@ -55,7 +56,8 @@ extension ClusterState {
     func checkAttachment(
         _ id: TaskID,
         to node: NodeID,
-        _ config: NetworkAttachmentConfig
+        _ config: NetworkAttachmentConfig,
+        project: String?
     ) throws(Rejection) {
         guard tasks[id] == nil else { throw .stale("task \(id) is there already") }
         guard nodes[node] != nil else { throw .missing("node", node) }
@@ -68,7 +70,10 @@ extension ClusterState {
                 field: "config.target"
             )
         }
-        guard network.spec.isAttachable else {
+        guard
+            network.spec.isAttachable
+                || project != "" && admitsOneOff(of: project, on: node, to: target)
+        else {
             throw Rejection(
                 .permissionDenied,
                 NetworkRefusal.notAttachable.message(network: network.name),
