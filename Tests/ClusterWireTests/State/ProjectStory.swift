@@ -4,7 +4,7 @@ import Raft
 import SwarmCore
 import Testing
 
-/// The log of `fixtures/cluster/9`: it continues that of `8` with a project and its take-over.
+/// The log of `fixtures/cluster/10`: it continues that of `9` with a stopped service and the owner of its volume.
 struct ProjectStory {
     private(set) var entries: [[UInt8]] = []
     private(set) var snapshot: [UInt8] = []
@@ -12,63 +12,35 @@ struct ProjectStory {
 
     init() throws {
         var store = ClusterStore()
-        entries = try FormatFixture.entries(rules: 8)
+        entries = try FormatFixture.entries(rules: 9)
         try FormatFixture.apply(entries, to: &store)
         state = store.state
         let own = try #require(NodeID("a"))
-        let status = ManagerStatus(raftID: RaftID(1), address: "a:2377", rules: .projects)
-        try add(.setManager(own, status), .raiseRules(.projects))
+        let status = ManagerStatus(raftID: RaftID(1), address: "a:2377", rules: .stops)
+        try add(.setManager(own, status), .raiseRules(.stops))
         let id = try #require(ServiceID("project"))
-        try add(.createService(id, Self.spec))
-        var task = NewTask(
-            id: try #require(TaskID("site1")),
-            service: id,
-            specVersion: state.applied
-        )
-        task.slot = 1
-        try add(.createTask(task), .assign(task.id, own, []))
-        task.original = task.id
-        task.id = try #require(TaskID("site2"))
         try add(
-            .createTask(task),
-            .updateService(id, task.specVersion, Self.spec),
-            .finishDeploy(id, restarts: true)
+            .setStopped(id, true),
+            .setStopped(id, false),
+            .setStopped(id, true),
+            .skipOrder(id, ["site_a", "site_b"])
         )
-        try add(.changeVolumes(Self.takeOver.change(to: own, id: 99)))
+        try add(
+            Self.change(.markOwn, by: "site", on: own),
+            Self.change(.markExternal, by: "backup", on: own)
+        )
         snapshot = StateSnapshot.bytes(of: state)
-        try add(.changeVolumes(VolumeChange(.finish, id: 99)))
+        try add(Self.change(.forget, by: "site", on: own))
     }
 
-    private static var spec: ServiceSpec {
-        var mount = Mount()
-        mount.kind = .volume
-        mount.source = "site_data"
-        mount.target = "/data"
-        var container = ContainerSpec()
-        container.image = "db:1"
-        container.mounts = [mount]
-        var spec = ServiceSpec()
-        spec.annotations = Annotations(
-            name: "site_db",
-            labels: ["com.docker.stack.namespace": "site", ServiceLabel.projectNode: "a"]
-        )
-        spec.mode = .replicated(replicas: 1)
-        spec.task.runtime = .container(container)
-        return spec
-    }
-
-    private static var takeOver: TakeOver {
-        var path = TakeOver.Path()
-        path.old = "/old/uploads"
-        path.new = "/new/uploads"
-        path.isCompared = true
-        var takeOver = TakeOver()
-        takeOver.stack = "site"
-        takeOver.oldNode = "a"
-        takeOver.folder = "/new"
-        takeOver.services = ["site_db"]
-        takeOver.paths = [path]
-        return takeOver
+    private static func change(
+        _ step: VolumeChange.Step,
+        by project: String,
+        on node: NodeID
+    ) -> Command {
+        var change = VolumeChange(step, ServiceSlot(service: project, slot: 0), node: node)
+        change.reports = [VolumeReport("site_data", asked: nil, found: nil)]
+        return .changeVolumes(change)
     }
 
     private mutating func add(_ commands: Command...) throws {
