@@ -258,6 +258,74 @@ struct ProjectRuleTests {
         }
     }
 
+    @Test("a stopped service is no problem, and a manager that is too old says so")
+    func stopped() throws {
+        var swarm = try swarm()
+        try swarm.deploy(body("db", in: swarm, volume: "data"))
+        try swarm.run(seconds: 4)
+        var request = ProjectRequest(.stop, project: "shop")
+        request.phase = .stop
+        var older = swarm.state
+        older.rulesVersion = .projects
+        let refused = ProjectControl(request, in: older, on: .none, at: .zero)
+        #expect(
+            refused.commands == [] && refused.status.obstacles.first?.contains("too old") == true
+        )
+        _ = try swarm.propose(
+            ProjectControl(request, in: swarm.state, on: .none, at: .zero).commands
+        )
+        try swarm.run(seconds: 4)
+        #expect(swarm.state.allTasks.map(\.observed) == [.shutdown])
+        #expect(swarm.state.shortfalls(at: swarm.state.newestTime.advanced(by: 3_600)) == [])
+        #expect(swarm.state.problems == [])
+    }
+
+    @Test(
+        "down deletes only what the project owns, and nothing else uses",
+        arguments: [
+            "", "it is external", "it belongs to blog", "the service blog_db mounts it",
+            "the container c on b mounts it", "it has a driver or options",
+            "a move has set its data aside", "its owner is not known",
+        ]
+    )
+    func sweep(reason: String) throws {
+        var swarm = try swarm()
+        let other = try body("db", in: swarm)
+        func service(_ project: String, isOwn: Bool) -> JSONValue {
+            var json = other
+            let labels: JSONValue = isOwn ? [ServiceLabel.stack: .string(project)] : [:]
+            json["Name"] = .string("\(project)_db")
+            json["Labels"]?[ServiceLabel.stack] = .string(project)
+            json["Labels"]?[ServiceLabel.volumes] = "shared"
+            json["TaskTemplate"]?["ContainerSpec"]?["Mounts"] = [
+                [
+                    "Type": "volume", "Source": "data", "Target": "/data",
+                    "VolumeOptions": ["Labels": labels],
+                ]
+            ]
+            return json
+        }
+        var steps = [service("shop", isOwn: true)]
+        if reason.contains("external") { steps.append(service("shop", isOwn: false)) }
+        if reason.contains("belongs") { steps.insert(service("blog", isOwn: true), at: 0) }
+        if reason.contains("blog_db") { steps.append(service("blog", isOwn: false)) }
+        for step in steps {
+            try swarm.deploy(step)
+            try swarm.run(seconds: 8)
+        }
+        _ = try swarm.send("DELETE", "/services/shop_db")
+        var copy = VolumeSweep.Copy(
+            VolumeSighting(reason.contains("aside") ? "data.replaced-1" : "data")
+        )
+        copy.container = reason.contains("container") ? "c" : nil
+        copy.isPlain = !reason.contains("driver")
+        let status = VolumeSweep(ProjectRequest(.down, project: "shop"), in: swarm.state).status([
+            try swarm.id(reason.contains("known") ? "a" : "b"): [copy]
+        ])
+        #expect(status.volumes.map(\.description) == (reason == "" ? ["data on b"] : []))
+        #expect(status.notes.map { $0.hasSuffix(reason) } == (reason == "" ? [] : [true]))
+    }
+
     @Test("a removed database stops after its client, and its home stays known")
     func removal() throws {
         var swarm = try swarm()

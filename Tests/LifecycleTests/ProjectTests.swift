@@ -29,6 +29,17 @@ struct ProjectTests {
         for name in expected { #expect(figures[name] ?? 0 > 0, "\(name)") }
     }
 
+    @Test("stop, start and down do what they report, and the next deploy works")
+    func commands() {
+        let worlds = Seeds.of(1...60, atLeast: 12).map { world($0) }
+        for world in worlds { world.extras.project.hasCommands = true }
+        let figures = SwarmWorld.run(worlds)
+        for name in [
+            "stop", "start", "restart", "down", "deleted volumes", "failed commands",
+            "deploys of one service",
+        ] { #expect(figures[name] ?? 0 > 0, "\(name)") }
+    }
+
     @Test(
         "after a failed migration, the last version outlasts reboots and a rollback",
         arguments: [2_000, 40_000] as [UInt64]

@@ -17,6 +17,9 @@ extension SwarmWorld {
         let (machine, version) = (machines[index], task.template.value.spec.version)
         guard machine.engine.running.contains(task.id) else { return }
         note("\(task.displayName) of version \(version) starts on \(machine.name)")
+        if extras.project.stopped.contains(task.serviceSlot.service) {
+            fail("\(task.displayName) starts although it is stopped")
+        }
         guard let name = task.mounts.last?.source else { return migrate(task, on: index) }
         if lacksRows(of: name, on: machine) {
             fail("\(task.displayName) starts without rows of \(name)")

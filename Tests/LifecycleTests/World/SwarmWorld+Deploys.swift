@@ -11,10 +11,13 @@ final class SwarmDeploy {
     let machine: SwarmMachine
     let manager: SwarmManager
     let start: Moment
+    /// Set for `waggle project`.
+    var request: ProjectRequest?
 
     init(
         _ specs: [ServiceSpec],
         orphans: [String],
+        options: Deploy.Options = .init(),
         on machine: SwarmMachine,
         by manager: SwarmManager,
         at start: Moment
@@ -22,7 +25,7 @@ final class SwarmDeploy {
         let services = specs.map {
             Deploy.Service($0.annotations.name, swarmName: $0.annotations.name)
         }
-        engine = Deploy(services, orphans: orphans, mode: .watch)
+        engine = Deploy(services, orphans: orphans, mode: .watch, options: options)
         self.specs = specs
         self.orphans = orphans
         self.machine = machine
@@ -49,7 +52,11 @@ extension SwarmWorld {
             case .say(let text), .note(let text): note("deploy: \(text)")
             case .end(let outcome):
                 extras.project.deploy = nil
-                follow(outcome, of: deploy)
+                if let request = deploy.request {
+                    check(outcome, of: request)
+                } else {
+                    follow(outcome, of: deploy)
+                }
             }
         }
         if let due = deploy.engine.nextWake?.moment {
@@ -76,7 +83,8 @@ extension SwarmWorld {
         }
         switch step {
         case .plan: plan(deploy, on: node, in: state, then: then)
-        case .createFolders: then(.done)
+        case .createFolders, .confirm: then(.done)
+        case .ask(let request): answer(request, deploy, on: node, in: state, then: then)
         case .takeOver(let takeOver):
             begin(takeOver.change(to: node, id: generator.next()), deploy, then: then)
         case .remove(let names): send(removals(of: names), deploy, then: then)
@@ -84,10 +92,7 @@ extension SwarmWorld {
             write(deploy.specs.filter { !busy.contains($0.annotations.name) }, deploy, then: then)
         case .finish(let end): send(state.commands(toFinish: end), deploy, then: then)
         case .watch:
-            let time =
-                deploy.manager.leader?.clock.time(at: now) ?? managers.compactMap {
-                    $0.leader?.clock.time(at: now)
-                }.max() ?? .zero
+            let time = time(at: deploy.manager)
             then(
                 .watched(
                     Dictionary(state.rollouts(ofStack: "shop", at: time).map { ($0.name, $1) }) {
@@ -96,6 +101,12 @@ extension SwarmWorld {
                 )
             )
         }
+    }
+
+    func time(at manager: SwarmManager) -> Timestamp {
+        manager.leader?.clock.time(at: now) ?? managers.compactMap {
+            $0.leader?.clock.time(at: now)
+        }.max() ?? .zero
     }
 
     func removals(of names: [String]) -> [Command] {
@@ -176,7 +187,7 @@ extension SwarmWorld {
         }
     }
 
-    private func send(
+    func send(
         _ commands: [Command],
         _ deploy: SwarmDeploy,
         then: @escaping (Deploy.Input) -> Void

@@ -25,6 +25,10 @@ struct SwarmProject {
     var migrated = 0
     /// The highest version that a deploy has begun with.
     var attempted = 0
+    /// Whether its owners also type `waggle project` and deploy single services.
+    var hasCommands = false
+    /// The services that a command has reported as stopped.
+    var stopped: Set<String> = []
 }
 
 /// What the owners of a project type.
@@ -39,7 +43,7 @@ extension SwarmWorld {
         state.allServices.filter { $0.spec.annotations.isProject && !$0.isPendingDelete }
     }
 
-    private var owner: SwarmMachine {
+    var owner: SwarmMachine {
         let id = state.service(named: "shop_db")?.spec.annotations.labels[ServiceLabel.projectNode]
         return id.flatMap { extras.project.owners[$0] } ?? extras.project.lastOwner ?? machines[0]
     }
@@ -74,6 +78,15 @@ extension SwarmWorld {
             all[index].annotations.labels[ServiceLabel.projectFolder] = "/shop"
             all[index].task.placement = Placement()
             all[index].task.placement?.constraints = index < 3 ? ["node.id==\(node)"] : []
+            if var container = all[index].task.container, index != 2 {
+                // The volume media is external.
+                for place in container.mounts.indices where container.mounts[place].kind == .volume
+                {
+                    container.mounts[place].volume = Mount.VolumeOptions()
+                    container.mounts[place].volume?.labels[ServiceLabel.stack] = "shop"
+                }
+                all[index].task.runtime = .container(container)
+            }
             guard !all[index].isMigration else { continue }
             all[index].update = UpdateConfig()
             all[index].update?.failureAction = .proceed
@@ -81,7 +94,7 @@ extension SwarmWorld {
         return all
     }
 
-    func deployProject(from other: SwarmMachine? = nil) {
+    func deployProject(from other: SwarmMachine? = nil, only: String? = nil) {
         let machine = other ?? owner
         guard let node = machine.node, let manager = generator.pick(current.filter(\.isUp)) else {
             return
@@ -90,7 +103,18 @@ extension SwarmWorld {
         let orphans = projectServices.map(\.name).filter {
             !specs.map(\.annotations.name).contains($0)
         }
-        let deploy = SwarmDeploy(specs, orphans: orphans, on: machine, by: manager, at: now)
+        var options = Deploy.Options()
+        options.recreated = only.map { [$0] } ?? []
+        let chosen = specs.filter { $0.annotations.name == only ?? $0.annotations.name }
+        extras.project.stopped.subtract(chosen.map(\.annotations.name))
+        let deploy = SwarmDeploy(
+            chosen,
+            orphans: only == nil ? orphans : [],
+            options: options,
+            on: machine,
+            by: manager,
+            at: now
+        )
         note("the operator: version \(extras.project.version) is deployed from \(machine.name)")
         extras.project.owners["\(node)"] = machine
         extras.project.deploy = deploy
@@ -125,6 +149,9 @@ extension SwarmWorld {
             }
         }
         guard checks.isQuiet else {
+            if extras.project.hasCommands, generator.isLucky(percent: 60) {
+                return commandProject()
+            }
             guard
                 let operation = generator.pick(
                     ProjectOperation.allCases + [.takeOver, .takeOver, .change]
@@ -219,6 +246,8 @@ extension SwarmWorld {
     /// Does what the deploy's end advises.
     func follow(_ outcome: Deploy.Outcome, of deploy: SwarmDeploy) {
         switch outcome {
+        case .deployed where deploy.specs.count == 1:
+            figures["deploys of one service", default: 0] += 1
         case .deployed:
             figures["deploys", default: 0] += 1
             extras.project.isDeployed = true
