@@ -1,6 +1,7 @@
-"""A Compose project that `waggle deploy` changes again and again."""
+"""A Compose project that `waggle deploy` and `waggle project` change again and again."""
 
 import json
+import random
 
 from machines import ROOT, SERVER, Failure, Machine, run
 
@@ -21,9 +22,26 @@ class Project:
         server = {"image": "box:1", "command": ["sh", "-c", SERVER.replace("$", "$$")], "restart": "always"}
         site = {"environment": {"NUMBER": self.count}, "depends_on": ["cache"], "ports": ["8083:80"], "scale": 2}
         (self.folder / "compose.yaml").write_text(json.dumps({"services": {"cache": server, "site": server | site}}))
+        self.type("deploy", *([] if waits else ["--detach"]), waits=waits)
+
+    def change(self, dice: random.Random) -> None:
+        """Types any command; only the next deploy that waits has to succeed."""
+        others = [
+            "project stop",
+            "project start",
+            "project restart cache",
+            "project down -vy",
+            "deploy -d --no-deps site",
+        ]
+        if dice.random() < 0.5:
+            self.deploy()
+        else:
+            self.type(*dice.choice(others).split())
+
+    def type(self, *command: str, waits: bool = False) -> None:
+        """Runs `waggle` in the project's folder; unless it waits, it is interrupted after 15 s."""
         words = ["env", "-C", self.folder, f"DOCKER_CONFIG={self.folder}", f"WAGGLE_SOCKET={self.manager.socket}"]
-        words += [self.manager.lab.waggle, "deploy", *([] if waits else ["--detach"])]
-        run(*words, check=waits, timeout=90 if waits else 20)
+        run(*words, "timeout", "90" if waits else "15", self.manager.lab.waggle, *command, check=waits, timeout=100)
 
     def check(self) -> None:
         """One more deploy finishes whatever the faults have interrupted."""

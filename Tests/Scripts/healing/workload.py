@@ -122,7 +122,7 @@ class User:
             case 15 | 16:
                 self.releases.deploy(manager)
             case 17 | 18:
-                self.project.deploy()
+                self.project.change(dice)
             case _:
                 self.leave_or_join(manager)
         self.ledger.write(manager, f"row-{self.count}")
