@@ -33,7 +33,7 @@ extension EngineClient {
             let cause = state["Error"]?.stringValue ?? ""
             var sight = ContainerSight(
                 id: id,
-                state: .exited(code: code, cause: isOutOfMemory ? "out of memory" : cause)
+                state: .exited(code: code, cause: isOutOfMemory ? SwarmTask.outOfMemory : cause)
             )
             let policy = container["HostConfig"]?["RestartPolicy"]?["Name"]?.stringValue
             sight.isDue = Self.lacksPause(policy: policy, error: cause)

@@ -65,7 +65,7 @@ struct EngineEvents {
             case "kill": return .task(container, .signalled)
             case "die":
                 let code = attributes["exitCode"]?.stringValue.flatMap { Int32($0) } ?? -1
-                let cause = outOfMemory.remove(id) == nil ? "" : "out of memory"
+                let cause = outOfMemory.remove(id) == nil ? "" : SwarmTask.outOfMemory
                 return .task(container, .exited(code: code, cause: cause))
             // podman says `remove`.
             case "destroy", "remove":

@@ -70,9 +70,11 @@ package struct SwarmEvent: Sendable {
         switch change.content {
         case .node(let step): self.init(step, "node", calendar, at: time)
         case .service(let step):
-            // The deploy of another service can add to its history.
+            // The deploy of another service can add to its history, and a task to its memory.
             let (old, new) = (step.old?.value, step.new?.value)
-            if old?.meta == new?.meta, old?.history != new?.history { return nil }
+            if old?.meta == new?.meta, old?.history != new?.history || old?.memory != new?.memory {
+                return nil
+            }
             self.init(step, "service", calendar, at: time)
         case .network(let step): self.init(step, "network", calendar, at: time)
         case .secret(let step): self.init(step, "secret", calendar, at: time)

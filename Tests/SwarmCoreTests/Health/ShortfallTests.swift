@@ -101,13 +101,15 @@ final class ShortfallTests {
         "work that takes its time is no problem",
         arguments: [
             "pull", "start", "stop", "after", "job", "done", "periodic", "zero", "drained", "once",
+            "worker",
         ]
     )
     func patience(work: String) throws {
         let images = [
             "pull": "app:slow-200", "start": "app:late-200", "stop": "app:stubborn-150",
             "job": "app:exit-100",
-            "done": "app:exit-1", "periodic": "app:exit-1", "once": "app:crash-70",
+            "done": "app:exit-1", "periodic": "app:exit-1", "once": "app:crash-90",
+            "worker": "app:exit-50",
         ]
         if work == "after" { _ = try create("db", image: "app:late-200") }
         let id = try create(image: images[work] ?? "app:1") { spec in
@@ -209,15 +211,99 @@ final class ShortfallTests {
         try cluster.apply(.setJobStatus(id, job.status(ofRunDue: nil, at: cluster.time)))
     }
 
-    @Test("a job is listed from a failed run until its next one")
+    @Test("a job is listed from a failed run until one succeeds")
     func failedRun() throws {
         let id = try makeBackup { $0.editContainer { $0.image = "dump:crash-1" } }
         try run(id)
-        try cluster.pass(seconds: 75)
+        try cluster.pass(seconds: 5)
+        #expect(listed.map(\.kind) == [.job])
+        try run(id)
         #expect(listed.map(\.kind) == [.job])
         try cluster.update(id) { $0.editContainer { $0.image = "dump:exit-1" } }
         try run(id)
+        #expect(listed.map(\.kind) == [.job])
+        try cluster.pass(seconds: 5)
         try expectNone(for: 80)
+    }
+
+    @Test(
+        "a run that blocks two others is listed, unless one has lasted half as long",
+        arguments: [1, 100]
+    )
+    func hungRun(earlier: Int) throws {
+        let id = try makeBackup { $0.editContainer { $0.image = "dump:exit-\(earlier)" } }
+        try run(id)
+        try expectNone(for: 110)
+        try cluster.update(id) { spec in
+            spec.annotations.labels[ServiceLabel.schedule] = "* * * * *"
+            spec.editContainer { $0.image = "dump:1" }
+        }
+        try run(id)
+        try expectNone(for: max(55, 2 * earlier - 5))
+        try cluster.pass(seconds: 70)
+        #expect(listed.map(\.cause) == ["dump: its run does not end, and has blocked the next two"])
+        try cluster.update(id) { $0.task.forceUpdate += 1 }
+        try expectNone(for: 50)
+    }
+
+    @Test(
+        "three failures are listed until a stable run or an update, with any history and leader",
+        arguments: Seeds.of(1...40 as ClosedRange<UInt64>, atLeast: 6)
+    )
+    func memory(seed: UInt64) throws {
+        var generator = SeededGenerator(seed: seed)
+        cluster.isForgetful = seed % 2 == 0
+        let current = try #require(cluster.state.cluster?.value)
+        var settings = current.spec
+        settings.taskHistoryMax = [0, 1, 5][Int(generator.below(3))]
+        try cluster.apply(.updateCluster(current.id, current.meta.version, settings))
+        let id = try create { $0.mode = .replicated(replicas: 1) }
+        func fail(_ message: String = "started") throws {
+            let task = try #require(cluster.state.tasks(of: id).first { $0.observed == .running })
+            try cluster.apply(
+                .report(
+                    task.id,
+                    task.node ?? .none,
+                    TaskStatus(state: .failed, message: message, error: "exit 1")
+                )
+            )
+        }
+        for message in [OutsideStop.stopped.rawValue, OutsideStop.interrupted.rawValue, "started"] {
+            try expectNone(for: 70)
+            try fail(message)
+        }
+        let gaps = (0..<2).map { _ in 70 + Int(generator.below(40)) }
+        for gap in gaps {
+            try expectNone(for: gap)
+            try fail()
+        }
+        for _ in 0..<(seed % 3 == 0 ? 1 : gaps.max() ?? 0) {
+            #expect(listed.map(\.cause) == ["web: 1 task keeps ending: exit 1"])
+            try cluster.pass(seconds: 3)
+        }
+        if seed % 3 == 0 {
+            try cluster.update(id) { $0.task.forceUpdate += 1 }
+        } else {
+            try cluster.pass(seconds: 10)
+        }
+        try expectNone(for: 10)
+    }
+
+    @Test(
+        "what a deploy calls failed is listed at once",
+        arguments: [("app:crash-1", 3), ("app:late-999", 135)]
+    )
+    func failedDeploy(image: String, seconds: Int) throws {
+        _ = try create(image: image) { spec in
+            spec.annotations.labels = [
+                ServiceLabel.projectNode: "a", ServiceLabel.projectCheck: "10",
+            ]
+            spec.task.restart = RestartPolicy()
+            spec.task.restart?.condition = .none
+        }
+        if seconds > 10 { try expectNone(for: seconds - 10) }
+        try cluster.pass(seconds: 10)
+        #expect(listed.map(\.kind) == [seconds > 10 ? .unhealthy : .stopped])
     }
 
     @Test(

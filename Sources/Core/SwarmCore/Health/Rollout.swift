@@ -31,6 +31,11 @@ package struct Rollout: Hashable, Sendable {
 }
 
 extension ClusterState {
+    func rollout(of service: Service, at time: Timestamp) -> Rollout {
+        var shortfalls = ServiceJudge(state: self, time: time)
+        return RolloutJudge(state: self, service: service, time: time).rollout(&shortfalls)
+    }
+
     /// The services of a stack by name, at the swarm's time.
     package func rollouts(
         ofStack stack: String,

@@ -2,13 +2,13 @@
 package struct Shortfall: Hashable, Sendable {
     /// The metrics show the names, so they are stable.
     package enum Kind: String, Hashable, Sendable {
-        /// Tasks end soon after each start.
+        /// Tasks end again and again.
         case crashing
         /// Nodes cannot prepare the tasks, as without their image.
         case rejected
         /// A task has failed, and its restart policy allows no other.
         case stopped
-        /// A task with `waggle.ready=started` fails its health check, and goes on running.
+        /// A task fails its health check, and goes on running.
         case unhealthy
         /// No node or address fits.
         case unplaced
@@ -51,8 +51,12 @@ extension ClusterState {
     /// Compares what was asked with what runs, at the swarm's time.
     package func shortfalls(at time: Timestamp) -> [Shortfall] {
         var judge = ServiceJudge(state: withVolumeRecords, time: time)
-        let names = allServices.filter { !$0.isPendingDelete }.map(\.name).sorted()
-        return downNodes(at: time) + names.flatMap { judge.shortfalls(of: $0) }
+        let services = allServices.filter { !$0.isPendingDelete }.sorted { $0.name < $1.name }
+        return downNodes(at: time)
+            + services.flatMap { service in
+                let serving = ServingJudge(state: judge.state, service: service, time: time)
+                return serving.shortfalls(beside: judge.shortfalls(of: service.name))
+            }
     }
 
     /// A drained node may be switched off.

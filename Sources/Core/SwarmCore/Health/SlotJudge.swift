@@ -109,7 +109,11 @@ struct SlotJudge {
                 detail: ended?.problem ?? ""
             )
         }
-        let isPeriodic = rule.policy.delay ?? .zero >= Shortfall.patience
+        // A server that puts itself in the background ends at once; a worker ends after some work.
+        let hasWorked =
+            place.tasks.last { $0.value.hasEndedByItself }.map(rule.time(running:)) ?? .zero
+            >= .seconds(10)
+        let isPeriodic = rule.policy.delay ?? .zero >= Shortfall.patience || hasWorked
         return isPeriodic ? nil : Flaw(kind: .crashing, detail: "its program exits with 0")
     }
 

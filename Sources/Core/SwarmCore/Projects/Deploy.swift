@@ -13,7 +13,7 @@ package struct Deploy: Engine, Sendable {
     /// How long the daemon may be silent or without a leader.
     private static let silenceMax = Duration.seconds(60)
     /// How much longer than Compose it waits for a healthy check.
-    private static let graceSeconds = 120
+    static let graceSeconds = 120
     /// The API has no events for tasks.
     private static let pollMilliseconds: UInt64 = 100
 
@@ -120,7 +120,7 @@ package struct Deploy: Engine, Sendable {
         }
         obstacles += status.obstacles
         guard status.obstacles.isEmpty || request.verb == .restart && request.phase == .stop else {
-            return end(.stopped(""))
+            return end(.stopped(obstacles.joined(separator: "\n")))
         }
         if request.phase == .find { services = status.services }
         steps += request.steps(after: status)

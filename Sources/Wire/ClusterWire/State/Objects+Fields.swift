@@ -118,6 +118,7 @@ extension Service: WireMessage {
         coder.message(1002, &reason)
         coder.time(1003, &rebalancesSince)
         coder.message(1004, &history)
+        coder.message(1005, &memory)
     }
 }
 

@@ -21,6 +21,8 @@ package struct Service: Hashable, TreeValue {
     package var reason: Reason?
     /// Nil if no user has written it since rules 7.
     package var history: ServiceHistory?
+    /// Nil until a task has failed, or a job has run.
+    package var memory: ServiceMemory?
 
     package init(id: ServiceID, meta: Meta, spec: ServiceSpec) {
         self.id = id

@@ -156,6 +156,7 @@ extension ClusterState {
         let runsAgain =
             rulesVersion >= .reruns && spec.annotations.labels[ServiceLabel.schedule] == nil
         if spec.mode?.isJob ?? false, runsAgain || spec != old.spec {
+            new.memory = memory(afterRunOf: old)
             new.jobStatus = JobStatus()
             new.jobStatus?.iteration = stamp.version
             new.jobStatus?.lastExecution = stamp.time
@@ -263,6 +264,7 @@ extension ClusterState {
             throw .stale("service \(id) is at a later iteration of its job")
         }
         var new = old.value
+        new.memory = memory(afterRunOf: old.value)
         new.jobStatus = status
         // A run that a user starts comes with the date of one manager.
         if rulesVersion >= .calendar, status.lastExecution != nil {

@@ -137,6 +137,7 @@ extension ClusterState {
             task.enter(status.state, stamp)
         }
         write(new, over: old, stamp)
+        if status.state == .failed { noteFailure(of: new.value, stamp) }
         if rulesVersion >= .volumes {
             if state < .running, new.value.template.value.hasMounts {
                 noteProgress(of: new.value, stamp)
