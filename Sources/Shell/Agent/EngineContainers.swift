@@ -25,7 +25,12 @@ extension EngineClient {
             let pid = state["Pid"]?.intValue.flatMap { Int32(exactly: $0) } ?? 0
             exposedPorts.note(container, id: id)
             let shown = Self.health(state["Health"])
-            let health = starts.health(of: container, shown: shown)
+            // After a pause, dockerd shows `unhealthy` until the next check.
+            let wasPaused =
+                state["Health"]?["Status"] == "unhealthy" && state["Health"]?["FailingStreak"] == 0
+            let health =
+                status == "paused"
+                ? .paused : wasPaused ? .starting : starts.health(of: container, shown: shown)
             return ContainerSight(id: id, state: .running(pid: pid, health))
         default:
             let code = state["ExitCode"]?.intValue.flatMap { Int32(exactly: $0) } ?? -1
@@ -109,6 +114,7 @@ extension EngineClient {
         guard ["running", "paused", "restarting"].contains(listed["State"]?.stringValue) else {
             return .stopped
         }
+        if listed["State"] == "paused" { return .paused }
         let isUnhealthy = listed["Status"]?.stringValue?.hasSuffix("(unhealthy)") == true
         return isUnhealthy ? .unhealthy : .running
     }

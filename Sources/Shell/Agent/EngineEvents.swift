@@ -18,7 +18,8 @@ struct EngineEvents {
         // podman's filter has other names for them.
         if !engine.isPodman {
             filters["event"] = [
-                "create", "start", "oom", "kill", "die", "destroy", "health_status",
+                "create", "start", "oom", "kill", "die", "destroy", "health_status", "pause",
+                "unpause",
             ]
         }
         let query = "?filters=" + EngineClient.escape(filters.description)
@@ -71,6 +72,7 @@ struct EngineEvents {
             case "destroy", "remove":
                 outOfMemory.remove(id)
                 return .task(container, .removed)
+            case "pause", "unpause": return .task(container, .unclear)
             case _ where action.hasPrefix("health_status"):
                 return .task(container, .unclear)
             default: break

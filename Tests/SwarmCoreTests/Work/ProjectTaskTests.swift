@@ -39,6 +39,23 @@ struct ProjectTaskTests {
         #expect(world.broken == [])
     }
 
+    @Test("a paused task leaves the names, and returns")
+    func paused() {
+        var world = WorkWorld(seed: 1, faults: .many)
+        let task = task()
+        world.add(task)
+        for health in [ContainerSight.Health.unchecked, .paused, .unchecked] {
+            world.setHealth(task.id, health)
+            world.run(milliseconds: 600_000)
+            #expect(world.announced == (health == .paused ? [] : [task.id]))
+            #expect(
+                world.tasks[task.id]?.observed == .running
+                    && world.tasks[task.id]?.status.error
+                        == (health == .paused ? SwarmTask.paused : "")
+            )
+        }
+    }
+
     @Test(
         "an exit with 0 is a failure only after a restart",
         arguments: [nil, OutsideStop.stopped, .interrupted],

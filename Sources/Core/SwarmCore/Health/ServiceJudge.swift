@@ -48,7 +48,8 @@ struct ServiceJudge {
             case .order: "start that service, or change the label \(ServiceLabel.after)"
             case .node: "repair that node, or drain it"
             case .update: "deploy a correction, or run 'docker service rollback \(name)'"
-            case .unknown: "see 'docker service ps --no-trunc \(name)', and the log of its node"
+            case .unknown, .paused, .permission, .port, .name:
+                "see 'docker service ps --no-trunc \(name)', and the log of its node"
             }
         let why = detail == "" ? "cause unknown" : detail.clipped(to: Self.detailBytesMax)
         return Shortfall(

@@ -17,7 +17,7 @@ struct ServingJudge {
             all.append(new)
         }
         if all.allSatisfy({ $0.kind == .unknown }), let failed = failedDeploy { all = [failed] }
-        return all
+        return all + [pausedTask, forbiddenTask].compactMap(\.self)
     }
 
     func shortfall(_ kind: Shortfall.Kind, _ text: String, fix: String) -> Shortfall {
@@ -93,6 +93,45 @@ struct ServingJudge {
         )
     }
 
+    var runningTasks: [SwarmTask] {
+        state.sharedTasks(of: service.id).filter {
+            $0.value.isStanding && $0.value.isServing && !$0.value.isLost(in: state)
+        }.map(\.value)
+    }
+
+    /// A backup may pause a task for a moment.
+    private var pausedTask: Shortfall? {
+        let task = state.sharedTasks(of: service.id).first {
+            $0.value.status.error == SwarmTask.paused && $0.value.isStanding
+                && $0.value.status.appliedAt.advanced(by: Shortfall.patience) <= time
+        }?.value
+        return task.map {
+            shortfall(
+                .paused,
+                "a task is paused",
+                fix:
+                    "run 'docker unpause \($0.displayName)' on \(state.hostname(of: $0.node ?? .none))"
+            )
+        }
+    }
+
+    private var forbiddenTask: Shortfall? {
+        guard let needed = service.spec.task.container.map(HostAccess.init(for:)),
+            needed != HostAccess()
+        else { return nil }
+        for task in runningTasks where service.keeps(task.template) {
+            guard let node = task.node.flatMap(state.node), let description = node.description,
+                description.problem == nil, let why = needed.refusal(by: description.access)
+            else { continue }
+            return shortfall(
+                .permission,
+                "a task still runs on \(node.callName), which \(why)",
+                fix: "allow that again, or take it out of the service"
+            )
+        }
+        return nil
+    }
+
     /// What `waggle deploy` calls failed; a rollback that a user has asked for is no failure.
     private var failedDeploy: Shortfall? {
         let isRolledBack = [.rollbackStarted, .rollbackCompleted].contains(
@@ -120,4 +159,6 @@ struct ServingJudge {
 extension SwarmTask {
     /// The end of the error of a task that the kernel has killed.
     package static let outOfMemory = "out of memory"
+    /// The error of a task while `docker pause` holds it.
+    static let paused = "its container is paused"
 }

@@ -20,6 +20,13 @@ package struct Shortfall: Hashable, Sendable {
         case update
         case job
         case unknown
+        case paused
+        /// A task has a privilege or a device that its node no longer allows.
+        case permission
+        /// Nothing listens where a published port leads.
+        case port
+        /// A task keeps asking for a service on another network.
+        case name
     }
 
     /// What falls short, by its name.

@@ -13,7 +13,8 @@ struct SlotJudge {
             case .unhealthy: ("fails its health check", "fail their health check")
             case .stopped: ("has ended, and is not restarted", "have ended, and are not restarted")
             case .unplaced, .data, .order: ("waits", "wait")
-            case .node, .update, .job, .unknown: ("does not run", "do not run")
+            case .node, .update, .job, .unknown, .paused, .permission, .port, .name:
+                ("does not run", "do not run")
             }
         }
     }

@@ -4,7 +4,7 @@ import Base
 package struct ProjectSlot: Sendable {
     /// In Docker's words.
     package enum Condition: String, Sendable {
-        case created, running
+        case created, running, paused
         /// Between two tasks, or on a node that is down.
         case restarting
         case exited
@@ -37,7 +37,7 @@ package struct ProjectSlot: Sendable {
             running.last { $0.observed == .running && $0.isStanding } ?? running.last
             ?? started.last
         if !running.isEmpty {
-            condition = .running
+            condition = task?.status.error == SwarmTask.paused ? .paused : .running
         } else if task?.isLive == true
             || !service.isStopped && !service.isPendingDelete
                 && !RestartRule(service.spec).isOver(place)

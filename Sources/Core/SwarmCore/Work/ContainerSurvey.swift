@@ -10,12 +10,14 @@ package struct ContainerSurvey: Hashable, Sendable {
         case stopped
         case running
         case unhealthy
+        case paused
 
         /// The condition of a container in this state.
         package init(_ state: ContainerSight.State) {
             switch state {
             case .created, .exited: self = .stopped
             case .running(_, .unhealthy): self = .unhealthy
+            case .running(_, .paused): self = .paused
             case .running: self = .running
             }
         }

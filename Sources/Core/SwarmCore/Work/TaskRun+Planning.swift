@@ -76,7 +76,10 @@ extension TaskRun {
                 } else {
                     fail(SwarmTask.unhealthy + suffix, hasRun: true)
                 }
-            case .running where status.error.hasPrefix(SwarmTask.unhealthy): showHealth("")
+            case .running(_, .paused): showHealth(SwarmTask.paused)
+            case .running
+            where status.error.hasPrefix(SwarmTask.unhealthy) || status.error == SwarmTask.paused:
+                showHealth("")
             case .running, .created: break
             }
         case .none where status.state >= .starting: fail("No such container: \(name ?? "")")
@@ -135,6 +138,7 @@ extension TaskRun {
         if process.isReleased != .yes {
             return .release(container: sight.id, pid: pid, isClosed: process.isReleased == .no)
         }
+        if health == .paused { return ties.announced == .no ? nil : .drain }
         if status.state < .running, health != .healthy, health != .unchecked {
             let isEarly = earlyStart(rules) != nil
             if isEarly != (ties.announced == .yes) { return isEarly ? .announce : .drain }

@@ -111,6 +111,8 @@ package struct ContainerSight: Hashable, Sendable {
         case unhealthy(output: String)
         /// The engine's result comes from checks that ran before the container's program.
         case outdated
+        /// By `docker pause`, so no check runs.
+        case paused
     }
 
     package enum State: Hashable, Sendable {

@@ -15,6 +15,7 @@ extension DockerFault {
             switch action {
             case "stop":
                 "use \(command("stop")), \(down) or 'waggle deploy', and add --no-deps to 'docker compose run'"
+            case "unpause" where slot.condition == .paused: "use \(command("restart"))"
             case "start", "unpause": "use \(command("start"))"
             case "restart": "use \(command("restart"))"
             case "pause": "use \(command("stop"))"

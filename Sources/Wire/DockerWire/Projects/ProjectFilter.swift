@@ -46,7 +46,7 @@ package struct ProjectFilter: Sendable {
 
     private func admits(_ entry: SlotDescription) -> Bool {
         let slot = entry.slot
-        guard includesStopped || [.running, .restarting].contains(slot.condition),
+        guard includesStopped || [.running, .paused, .restarting].contains(slot.condition),
             filters.admits(labels: entry.labels),
             filters.admits("status", { $0 == slot.condition.rawValue }),
             filters.admits("id", { slot.id.hasPrefix($0) }),

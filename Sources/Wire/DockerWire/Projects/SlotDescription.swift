@@ -71,7 +71,8 @@ package struct SlotDescription {
         }
         var condition: JSONValue = [
             "Status": .string(slot.condition.rawValue),
-            "Running": .bool(slot.condition == .running), "Paused": false,
+            "Running": .bool([.running, .paused].contains(slot.condition)),
+            "Paused": .bool(slot.condition == .paused),
             "Restarting": .bool(slot.condition == .restarting), "ExitCode": .integer(exitCode),
             "Error": .string(slot.task?.status.error ?? ""),
             "StartedAt": date(startedAt), "FinishedAt": date(finishedAt),
@@ -114,6 +115,7 @@ package struct SlotDescription {
         }
         switch slot.condition {
         case .created: return "Created"
+        case .paused: return "Up \(age(startedAt)) (Paused)"
         case .running:
             return "Up \(age(startedAt))"
                 + (slot.health.map { $0 == "starting" ? " (health: starting)" : " (\($0))" } ?? "")
