@@ -17,6 +17,8 @@ package final class Agent: Sendable {
         package var description: NodeDescription?
         /// Why the engine runs no tasks now.
         package var problem: Complaint?
+        /// Whether that is so although its events have not ended.
+        package var isHung = false
     }
 
     private struct Shared {
@@ -32,6 +34,10 @@ package final class Agent: Sendable {
     private static let describePeriod = Duration.seconds(15)
     /// Podman asks the package manager about each of its programs for an answer.
     private static let podmanDescribePeriod = Duration.seconds(300)
+
+    private static let pingPeriod = Duration.seconds(10)
+    /// An engine that answers nothing for so long is hung.
+    private static let hangSeconds: Int64 = 45
 
     package let pauses = PauseContainers()
     private let host: any TaskHost
@@ -123,12 +129,15 @@ package final class Agent: Sendable {
             shared.engine = engine
             shared.status.description = engine.description
             shared.status.problem = nil
+            shared.status.isHung = false
         }
         connected()
         steps.use(engine)
         post(.connected)
         let describing = Task { await describe(by: engine) }
         defer { describing.cancel() }
+        let pinging = Task { await ping(engine) }
+        defer { pinging.cancel() }
         while let event = try await events.next() {
             if case .health(let id) = event { await host.followHealth(of: id, engine) }
             guard let input = try await input(event, engine) else { continue }
@@ -140,6 +149,30 @@ package final class Agent: Sendable {
             post(input)
         }
         lose("the container engine closed its event stream")
+    }
+
+    /// A hung engine keeps its connections open, so only a question shows it.
+    private func ping(_ engine: EngineClient) async {
+        let hung = Complaint(
+            "the container engine has not answered for \(Self.hangSeconds) s",
+            fix: "systemctl restart \(engine.isPodman ? "podman" : "docker")"
+        )
+        // The sleep only throws when the task is cancelled.
+        while (try? await Task.sleep(for: status.isHung ? .seconds(1) : Self.pingPeriod)) != nil {
+            let asked = ContinuousClock.now
+            let reply = try? await http.send(
+                HTTPRequest("GET", "/_ping"),
+                timeoutMilliseconds: Self.hangSeconds * 1_000
+            )
+            // The end of the events tells of an engine that is gone.
+            guard reply != nil || asked + .seconds(Self.hangSeconds) <= .now else { continue }
+            shared.withLock { shared in
+                if Task.isCancelled { return }
+                (shared.status.problem, shared.status.isHung) = (
+                    reply == nil ? hung : nil, reply == nil
+                )
+            }
+        }
     }
 
     private func describe(by engine: EngineClient) async {

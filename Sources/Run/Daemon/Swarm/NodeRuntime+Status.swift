@@ -17,7 +17,7 @@ extension NodeRuntime {
         guard let member = status.phase.activeMember, let parts = status.parts else { return nil }
         var reading = SwarmReading()
         reading.certificateSeconds = member.identity.secondsLeft
-        reading.isEngineUp = parts.agent.map { $0.engine != nil }
+        reading.isEngineUp = parts.agent.map { $0.engine != nil && !$0.status.isHung }
         reading.canRunTasks = parts.agent?.engine != nil && parts.obstacle == nil
         reading.firewallRestorations = networks?.plane.restorations ?? 0
         reading.brokenPaths = networks?.paths.broken.count ?? 0

@@ -51,9 +51,10 @@ struct NodeExaminer: Sendable {
             swarm.machine.readState(directories: directories, address: swarm.member?.tunnel)
         }
         machine.version = WaggleVersion.text
-        if engine.isBusy {
+        if engine.isBusy, swarm.parts?.agent?.status.isHung != true {
             machine.isEngineBusy = true
-        } else if let found = engine.problem.map({ Problem(.noEngine, $0).finding }) {
+        } else if !engine.isBusy, let found = engine.problem.map({ Problem(.noEngine, $0).finding })
+        {
             (machine.engineProblem, machine.engineFix) = (found.problem, found.fix)
         }
         machine.upstreams = await upstreams
