@@ -126,7 +126,9 @@ package struct Daemon: Sendable {
         // Beside the requests, since it reads the mounts of every container.
         if Host.isRoot { Task { await onThread { sockets.renewMounts(logger) } } }
         let zone = Task { await swarm.zone.run(on: swarm) }
+        let checks = Task { await NodeChecks.run(on: swarm) }
         let signal = await services.run(ending)
+        checks.cancel()
         zone.cancel()
         ServiceNotification.send(.stopping)
         ending.enter(.swarm)

@@ -31,6 +31,7 @@ package final class NodeRuntime: Sendable {
     }
 
     package var zone: ZoneService { driver.sources.zone }
+    package var checks: CheckResults { driver.sources.checks }
     package var engine: EngineLink { settings.engine }
     /// Nil unless a manager runs here.
     package var manager: SwarmManager? { driver.status.manager }
@@ -98,7 +99,8 @@ package final class NodeRuntime: Sendable {
     /// `isThorough`: whether to read the machine's routes now; otherwise they may be ten seconds old.
     package func problems(isThorough: Bool = false) async -> [Problem] {
         let observed = await driver.sources.observe(driver.status, isThorough: isThorough)
-        return driver.status.problems.list(with: observed) + (manager?.state.problems ?? [])
+        return driver.status.problems.list(with: observed.filter { $0.service == nil })
+            + (manager?.state.problems ?? [])
     }
 
     /// For the descriptions of this node's containers.

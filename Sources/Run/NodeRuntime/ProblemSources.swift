@@ -9,9 +9,14 @@ struct ProblemSources: Sendable {
     let machine: any Machine
     let folder: SwarmFolder
     let zone = ZoneService()
+    let checks = CheckResults()
 
     /// `isThorough`: whether to read the machine's routes now; otherwise they may be ten seconds old.
     func observe(_ status: NodeDriver.Status, isThorough: Bool = false) async -> [Problem] {
+        checks.adding(to: await read(status, isThorough: isThorough))
+    }
+
+    private func read(_ status: NodeDriver.Status, isThorough: Bool) async -> [Problem] {
         var all = await machine.nameProblems() + zone.problems + folder.problems
         if status.parts != nil { all += await machine.networkProblems(isThorough: isThorough) }
         guard let member = status.phase.activeMember else { return all }

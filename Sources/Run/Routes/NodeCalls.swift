@@ -39,6 +39,9 @@ extension NodeRuntime {
             try await call.accept()
             let question: VolumeSweep.Question = try await call.readMessage()
             try await call.writeMessage(try await question.answer(by: engine))
+        case .node(_, .listeners):
+            try await call.accept()
+            try await call.writeMessage(await closedPorts(ofStack: try await call.readMessage()))
         case .node(_, .move):
             let (parts, engine) = try connectedParts()
             try await parts.volumes.serveMove(call, engine)

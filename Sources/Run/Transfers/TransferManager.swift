@@ -50,7 +50,7 @@ extension TransferManager {
     }
 
     /// Asks up to 32 nodes at a time; the result lacks those that have not answered.
-    func ask<Question: Encodable & Sendable, Answer: Decodable & Sendable>(
+    package func ask<Question: Encodable & Sendable, Answer: Decodable & Sendable>(
         _ questions: [NodeID: Question],
         about topic: CallRequest.Topic,
         within limit: (Question) -> Duration

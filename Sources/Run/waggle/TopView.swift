@@ -12,8 +12,16 @@ extension Views {
         var head = "up \(Table.age(document["uptimeSeconds"]?.intValue))"
         head += ", \(look.cell(document, earlier, "questions")) \(look.unit)"
         head += ", \(look.cell(document, earlier, "dropped")) dropped"
-        return [head, "", names(look), "", sandboxes(look), "", upstreams(look)]
-            .joined(separator: "\n")
+        return ([head, names(look), sandboxes(look), upstreams(look)] + failedNames(look)).joined(
+            separator: "\n\n"
+        )
+    }
+
+    private static func failedNames(_ look: Look) -> [String] {
+        let rows = look.rows("failedNames", by: ["name"]).prefix(rowsMax)
+        var table = Table(["FAILED NAME", look.unit.uppercased()])
+        for row in rows { table.add([Table.cell(row.item["name"]), look.text(row.amount)]) }
+        return rows.isEmpty ? [] : [table.text]
     }
 
     private static func names(_ look: Look) -> String {

@@ -55,6 +55,8 @@ package struct TopReport: Sendable, Hashable {
     package var dropped: UInt64
     /// The busiest first.
     package var names: [Name] = []
+    /// Those whose A queries get no address; in a flood, the counts are too low.
+    package var failedNames: [Name] = []
     package var sandboxes: [Sandbox] = []
     package var upstreams: [Upstream] = []
 
@@ -77,6 +79,7 @@ package struct TopReport: Sendable, Hashable {
             "atMicroseconds": .integer(atMicroseconds), "uptimeSeconds": .integer(uptimeSeconds),
             "nameSample": .integer(nameSample), "questions": .integer(questions),
             "dropped": .integer(dropped), "names": .array(names.map { $0.json }),
+            "failedNames": .array(failedNames.map { $0.json }),
             "sandboxes": .array(sandboxes.map { $0.json }),
             "upstreams": .array(upstreams.map { $0.json }),
         ]

@@ -9,6 +9,8 @@ package struct ForwardRoute: Sendable {
     var passesAuthentic = false
     /// Whether the name exists here, so that it never gets NXDOMAIN.
     var isNameKnown = false
+    /// The sandbox that asks.
+    var sandbox = ""
 
     /// A route for a client that gets no AD flag.
     package init(group: UpstreamGroup) { self.group = group }

@@ -55,7 +55,7 @@ package final class NameServer: Sendable {
 
     /// One in this many queries is counted by name; 0 for none.
     package let nameSample: Int
-    private let inboxes: [WorkerInbox]
+    let inboxes: [WorkerInbox]
     private let board: SnapshotBoard
     /// Opens the sockets for upstreams that are asked from the sandboxes' namespaces.
     private let redirects = Redirects()

@@ -30,12 +30,14 @@ struct QuestionWatch: ~Copyable {
     private(set) var wantsName = false
     private(set) var wantsLog = false
     var names = BusyNames()
+    let failures: FailedQueries
     /// Nil if logging is disabled.
     let log: QueryLogRing?
     /// Whether the query that was just forwarded is to be logged with its reply.
     private var marksForwarded = false
 
-    init(_ limits: WatchLimits, log: QueryLogRing?) {
+    init(_ limits: WatchLimits, log: QueryLogRing?, failures: FailedQueries = FailedQueries()) {
+        self.failures = failures
         nameSample = limits.nameSample == 0 ? .max : limits.nameSample
         querySample = limits.querySample == 0 || log == nil ? .max : limits.querySample
         self.log = log

@@ -101,6 +101,10 @@ package struct Responder: ~Copyable {
                 &out,
                 forward
             )
+            // The low byte of the count of answers rules out nearly all replies.
+            if outcome == .replied || outcome == .cached, out.span[7] == 0 {
+                noteFailure(of: question, published, out)
+            }
             if watch.picks() { look(at: question, client, transport, published, outcome, out) }
             return outcome
         } catch {
@@ -118,6 +122,22 @@ package struct Responder: ~Copyable {
             )
             return .replied
         }
+    }
+
+    @inline(never)
+    private func noteFailure(
+        of query: borrowing QueryView,
+        _ published: PublishedView,
+        _ out: borrowing OutputSpan<UInt8>
+    ) {
+        guard query.type == .a, out.span[6] == 0,
+            out.span.uint16(at: 2) & HeaderFlags.truncated.rawValue == 0
+        else { return }
+        watch.failures.note(
+            query.labels,
+            from: published.view.sandbox,
+            code: UInt16(out.span[3] & 15)
+        )
     }
 
     /// Counts a sampled query by name or logs it; a forwarded query is logged with its reply.
@@ -285,6 +305,7 @@ package struct Responder: ~Copyable {
         }
         var route = ForwardRoute(group: group)
         route.isNameKnown = isNameKnown
+        route.sandbox = view.sandbox
         // Only for a client that shows it knows the flag (RFC 6840 §5.8).
         route.passesAuthentic =
             view.isOfSwarm && (query.edns?.dnssecOK == true || query.flags.contains(.authenticData))

@@ -35,6 +35,9 @@ extension UpstreamClient {
         counters.add(.forwardAnswers)
         counters.addGiven(reply.code, slot: done.slot)
         note(done, reply.code, source, at: now)
+        if reply.answerCount == 0, !reply.isTruncated {
+            noteFailure(of: done.question, code: reply.code)
+        }
         outbox.add(for: done.client) {
             ForwardedReply.append(reply, age, for: done.question, to: &$0)
         }
@@ -60,7 +63,14 @@ extension UpstreamClient {
         counters.add(ResponseCode.servFail)
         counters.sandboxes.add(.servFail, 1, slot: done.slot)
         note(done, UInt16(ResponseCode.servFail.rawValue), .upstream, at: now)
+        noteFailure(of: done.question, code: UpstreamReply.servFailCode)
         outbox.add(for: done.client) { $0 += ForwardedReply.failure(error, for: done.question) }
+    }
+
+    private func noteFailure(of question: ForwardQuestion, code: UInt16) {
+        guard question.type == .a else { return }
+        let labels = question.askedName.bytes
+        inbox.failedQueries.note(labels.span, from: question.route.sandbox, code: code)
     }
 
     /// Records how long a client has waited and writes its log entry, if any.

@@ -88,7 +88,7 @@ struct Worker: ~Copyable {
             counters: inbox.counters,
             nameSeed: limits.nameSeed,
             generatorSeed: KernelRandom.uint64(),
-            watch: QuestionWatch(limits.watch, log: inbox.queryLog)
+            watch: QuestionWatch(limits.watch, log: inbox.queryLog, failures: inbox.failedQueries)
         )
         upstreamClient = UpstreamClient(
             inbox: inbox,

@@ -52,6 +52,7 @@ final class WorkerInbox: Sendable {
     let cached = Mutex<[CachedReply]>([])
     /// Nil if logging is disabled.
     let queryLog: QueryLogRing?
+    let failedQueries = FailedQueries()
 
     init(logsQueries: Bool) throws(SystemError) {
         commands = try Inbox()

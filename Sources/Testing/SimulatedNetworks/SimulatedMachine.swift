@@ -44,6 +44,13 @@ package struct SimulatedMachine: Machine {
     package func routedSubnets() -> [CIDR] { routed.value }
     package func upstreams() -> UpstreamRoutes { routes.value }
     package func gossipMembers() -> [IPAddress: GossipNote]? { [:] }
+    package func takeFailures(watching names: [DomainName]?) -> FailedNames.Report {
+        FailedNames.Report()
+    }
+    package func upstreamUse() -> (isConfigured: Bool, failures: UInt64) { (true, 0) }
+    package func readUsage(directories: [String]) -> MachineState {
+        readState(directories: directories, address: nil)
+    }
     package func readState(directories: [String], address: IPAddress?) -> MachineState {
         var state = MachineState()
         state.nftables = "1.0.6"

@@ -63,6 +63,7 @@ enum SessionSamples {
         welcome.volumes = ["data"]
         welcome.projectVolumes = [projectVolume(on: node)]
         welcome.projects = ["shop"]
+        welcome.askedNames = ["shop/db"]
         welcome.level = .current
         let task = try #require(TaskID("task1"))
         return [
@@ -190,6 +191,8 @@ extension SessionSamples {
         description.problems = ProblemList([
             Problem(.port, "in use", fix: "stop it", port: 80, task: TaskID("task"))
         ])
+        description.problems?.entries[0].service = ServiceID("web")
+        description.problems?.entries[0].name = "db"
         return description
     }
 

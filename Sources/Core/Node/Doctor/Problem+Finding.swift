@@ -20,9 +20,12 @@ extension Problem {
         switch kind {
         case .lostAddress, .fullNetwork: .addresses
         case .resolverRules, .noNetworking, .firewall: .firewall
-        case .noUpstreams: .upstreams
+        case .noUpstreams, .upstreams: .upstreams
+        case .tools: .tools
+        case .tables: .tables
+        case .listener, .failedName: .service
         case .gossip, .silentGossip: .gossip
-        case .noEngine: .engine
+        case .noEngine, .engine: .engine
         case .noDisk, .disk: .disk
         case .subnets: .subnets
         case .kernel: .kernel
@@ -34,7 +37,7 @@ extension Problem {
         case .quorum: .quorum
         case .lostBuild: .images
         case .volume: .volumes
-        case .sandbox, .configuration, .zone, .step, .gate, .other: .node
+        case .sandbox, .configuration, .zone, .step, .gate, .loss, .other: .node
         }
     }
 }

@@ -39,6 +39,12 @@ package struct UpstreamCheck: Hashable, Sendable, Codable {
         }
     }
 
+    /// The checks that count while no query fails: a machine without any working name server may need none.
+    package static func withoutNeed(_ all: [UpstreamCheck]) -> [UpstreamCheck] {
+        all.contains { $0.domain == nil && $0.result == .works }
+            ? all : all.filter { $0.domain != nil }
+    }
+
     private var subject: String {
         "the upstream DNS server \(server)" + (domain.map { " of \($0)" } ?? "")
     }

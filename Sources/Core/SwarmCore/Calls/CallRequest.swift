@@ -42,6 +42,8 @@ package enum CallRequest: Hashable, Sendable {
         case inspection = 8
         /// A question of a `VolumeSweep`.
         case sweep = 9
+        /// The published ports of a stack's tasks that nothing listens on.
+        case listeners = 10
     }
 
     /// The node that has to answer; nil for a task without one.

@@ -128,6 +128,8 @@ extension Dispatch {
         var renamedServices: Set<ServiceID> = []
         /// Services whose tasks may have other drains since.
         var drainedServices: Set<ServiceID> = []
+        /// The state whose `askedNames` they have, and when to compare these again.
+        var asked = (version: Version.zero, due: Moment.zero)
         /// Whether what all nodes know of each other may have changed since.
         var hasPeers = false
         /// No change is sent before.

@@ -48,7 +48,9 @@ package struct Dispatch: ~Copyable, Engine {
             self.leader.id = leader
             apply(state, changes, isLeading: isLeading)
         case .opened(let id, let peer, let address): open(id, peer, address, at: now)
-        case .received(let id, let message): receive(message, on: id, at: now)
+        case .received(let id, let message):
+            receive(message, on: id, at: now)
+            if case .beat = message { renewAskedNames(at: now) }
         case .closed(let id): drop(id, "the connection was closed")
         case .signed(let id, let result): finish(result, on: id)
         case .compared(let id, let isNewer): meet(isNewer: isNewer, on: id)
@@ -185,12 +187,21 @@ package struct Dispatch: ~Copyable, Engine {
         }
     }
 
-    private mutating func renewWelcome() {
-        let new = Welcome(state)
+    private mutating func renewWelcome(askedNames: [String]? = nil) {
+        let new = Welcome(state, askedNames: askedNames ?? welcome.askedNames)
         if new == welcome { return }
         welcome = new
         for (_, link) in sessions.sorted(by: { $0.key < $1.key }) {
             put(.send(link, .welcome(new)))
+        }
+    }
+
+    /// At most every 15 s, since each new service would cost a message to all nodes.
+    private mutating func renewAskedNames(at now: Moment) {
+        guard isLeading, news.asked.due <= now, news.asked.version != state.applied else { return }
+        news.asked = (state.applied, now.advanced(milliseconds: 15_000))
+        if case let names = state.askedNames, names != welcome.askedNames {
+            renewWelcome(askedNames: names)
         }
     }
 
@@ -230,7 +241,7 @@ package struct Dispatch: ~Copyable, Engine {
             change.names += names.byNode[node] ?? []
             if !change.isEmpty { put(.send(link, .assign(change))) }
         }
-        news = News()
+        news = News(asked: news.asked)
         news.sent = state
         news.due = now.advanced(milliseconds: Rules.gatherMilliseconds)
     }

@@ -152,6 +152,8 @@ package struct Welcome: Hashable, Sendable {
     package var projectVolumes: [ProjectVolume] = []
     /// The names of the deployed projects.
     package var projects: [String] = []
+    /// See `AskedName`.
+    package var askedNames: [String] = []
 
     package init() {}
 }

@@ -14,6 +14,10 @@ package struct Problem: Hashable, Sendable {
             quorum, gate
         /// These follow from the swarm's state.
         case unmovedNode, lostBuild, volume, fullNetwork
+        /// The checks of each minute find these.
+        case upstreams, tools, tables, engine, loss
+        /// These are problems of a service, and not of the node.
+        case listener, failedName
         /// Also the problems of another version of Waggle.
         case other
 
@@ -31,6 +35,10 @@ package struct Problem: Hashable, Sendable {
     /// Without a port or a task it concerns all services on the node.
     package var port: UInt32
     package var task: TaskID?
+    /// Set if managers have to list it at that service, and not at the node.
+    package var service: ServiceID?
+    /// The name that fails.
+    package var name = ""
 
     /// `fix` follows any that the cause has.
     package init(

@@ -59,10 +59,12 @@ extension ClusterState {
     package func shortfalls(at time: Timestamp) -> [Shortfall] {
         var judge = ServiceJudge(state: withVolumeRecords, time: time)
         let services = allServices.filter { !$0.isPendingDelete }.sorted { $0.name < $1.name }
+        let reports = reportsOfServices
         return downNodes(at: time)
             + services.flatMap { service in
                 let serving = ServingJudge(state: judge.state, service: service, time: time)
                 return serving.shortfalls(beside: judge.shortfalls(of: service.name))
+                    + serving.shortfalls(of: reports[service.id] ?? [])
             }
     }
 

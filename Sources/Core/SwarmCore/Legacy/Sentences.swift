@@ -14,7 +14,9 @@ extension ProblemList {
     /// As much as these rules can store.
     func stored(under rules: RulesVersion) -> ProblemList? {
         guard rules >= .calendar else { return nil }
-        var all = ProblemList(entries).entries
+        var all = ProblemList(
+            entries.filter { rules >= .stops || $0.service == nil && $0.name == "" }
+        ).entries
         for place in all.indices where rules < .problems {
             let sentence = all[place].text
             (all[place].kindName, all[place].complaint) = ("", "\(sentence)")
@@ -22,9 +24,9 @@ extension ProblemList {
         return ProblemList(all)
     }
 
-    /// The entries with their fixes, also those that were stored as sentences.
+    /// The node's own entries with their fixes, also those that were stored as sentences.
     var problems: [Problem] {
-        entries.map { entry in
+        entries.filter { $0.service == nil }.map { entry in
             var problem = entry
             if entry.kindName.isEmpty { problem.complaint = Complaint(sentence: entry.text) }
             return problem

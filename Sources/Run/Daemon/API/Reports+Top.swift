@@ -34,6 +34,9 @@ extension Reports {
                 excess: name.excess &* UInt64(sample)
             )
         }
+        report.failedNames = state.server.failingNames.prefix(topNamesMax).map {
+            TopReport.Name(name: "\($0.name)", questions: $0.count, excess: 0)
+        }
         report.sandboxes = tallies(state).map { name, tally in
             var sandbox = TopReport.Sandbox(name: name ?? "others")
             sandbox.questions = tally[.questions]

@@ -108,6 +108,10 @@ struct SwarmRoutes: Sendable {
             return .done
         case ("projects", "POST"):
             return .json(try await ServiceRoutes(swarm: swarm).controlProject(request.body))
+        case ("listeners", "GET"):
+            return .json(
+                try await ServiceRoutes(swarm: swarm).closedPorts(ofStack: parameter("stack"))
+            )
         case ("origin", "GET"):
             return .json(try await ServiceRoutes(swarm: swarm).origin(ofImage: parameter("image")))
         case ("jobs", "GET"): return .json(try await ServiceRoutes(swarm: swarm).jobs())
@@ -137,7 +141,7 @@ struct SwarmRoutes: Sendable {
             return .json(try await ServiceRoutes(swarm: swarm).rebalance(parameter("service")))
         case ("backup", _), ("jobs", _), ("doctor", _), ("overview", _), ("resolver", _),
             ("volumes", _), ("problems", _), ("zone", _), ("export", _), ("departure", _),
-            ("rollouts", _), ("origin", _):
+            ("rollouts", _), ("origin", _), ("listeners", _):
             return RouteError.method(request.method, allowed: ["GET", "HEAD"]).response
         case ("restore", _), ("reconnect", _), ("jobs/run", _), ("rebalance", _),
             ("volumes/move", _), ("volumes/accept", _), ("volumes/unpin", _), ("query", _),

@@ -5,6 +5,7 @@ import Tasks
 import Base
 import Configuration
 import DataPlane
+import NameServer
 import Names
 import Node
 import NodeStore
@@ -31,6 +32,24 @@ extension LinuxMachine {
         )
         state.lacksWayOut = networks?.lacksWayOut
         return state
+    }
+
+    func readUsage(directories: [String]) -> MachineState {
+        MachineReader.usage(directories: directories)
+    }
+
+    func takeFailures(watching names: [DomainName]?) async -> FailedNames.Report {
+        (try? await environment.loop.perform { $0.server.takeFailures(watching: names) })
+            ?? FailedNames.Report()
+    }
+
+    func upstreamUse() async -> (isConfigured: Bool, failures: UInt64) {
+        (try? await environment.loop.perform { state in
+            (
+                state.configuration.dns.upstreams?.isEmpty == false,
+                WorkerTotals(state.server.look()).upstreams.reduce(0) { $0 &+ $1.failures }
+            )
+        }) ?? (false, 0)
     }
 
     func gossipMembers() async -> [IPAddress: GossipNote]? {

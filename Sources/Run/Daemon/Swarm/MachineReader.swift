@@ -8,10 +8,8 @@ import Node
 /// Reads the parts of `MachineState` that come from the kernel and its tools; it blocks.
 enum MachineReader {
     static func read(directories: [String], address: IPAddress?, isRemapped: Bool) -> MachineState {
-        var machine = MachineState()
+        var machine = usage(directories: directories)
         machine.kernel = text("/proc/sys/kernel/osrelease").filter { !$0.isNewline }
-        machine.nftables = output("nft --version")
-        machine.hasIPRoute = output("ip -Version") != nil
         machine.known =
             (try? MachineFeatures.missing(isRemapped: isRemapped)).map {
                 [Problem(.kernel, $0.complaint).finding]
@@ -31,6 +29,13 @@ enum MachineReader {
             hasUFW: machine.firewall == .ufw
         )
         machine.portFilters = portFilters(in: ruleset, isV6: address?.isV6 == true)
+        return machine
+    }
+
+    static func usage(directories: [String]) -> MachineState {
+        var machine = MachineState()
+        machine.nftables = output("nft --version")
+        machine.hasIPRoute = output("ip -Version") != nil
         for directory in directories {
             guard let space = try? DiskSpace(of: directory),
                 !machine.disks.contains(where: { $0.limit == space.total })

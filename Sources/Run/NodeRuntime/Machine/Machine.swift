@@ -43,6 +43,12 @@ package protocol Machine: Sendable {
     func networkProblems(isThorough: Bool) async -> [Problem]
     /// The kernel, the tools, the firewall and these directories' disks; it may block.
     func readState(directories: [String], address: IPAddress?) -> MachineState
+    /// Only the tools, these disks and the kernel's tables, which cost little; it may block.
+    func readUsage(directories: [String]) -> MachineState
+    /// The A queries that have failed since the last call; `names` replace those that are watched.
+    func takeFailures(watching names: [DomainName]?) async -> FailedNames.Report
+    /// Whether the configuration names the default upstreams, and how often any upstream has failed.
+    func upstreamUse() async -> (isConfigured: Bool, failures: UInt64)
     /// The destinations of the machine's routes.
     func routedSubnets() async throws -> [CIDR]
     /// `overlay.gatewaySubnet`.

@@ -43,7 +43,8 @@ struct NodeExaminer: Sendable {
     // MARK: The machine
 
     func machine() async -> MachineState {
-        async let upstreams = checkUpstreams()
+        let checks = MachineChecks(swarm: swarm)
+        async let upstreams = checks.upstreams()
         let engine = await swarm.engine.examine()
         let directories =
             [swarm.settings.folder.stateDirectory] + [engine.directory].compactMap { $0 }
@@ -51,62 +52,27 @@ struct NodeExaminer: Sendable {
             swarm.machine.readState(directories: directories, address: swarm.member?.tunnel)
         }
         machine.version = WaggleVersion.text
+        machine.upstreams = await upstreams
+        machine.known += checks.engineFindings(
+            pools: engine.problem == nil ? await swarm.engine.addressPools() : nil
+        )
+        let noted = checks.note(machine)
         if engine.isBusy, swarm.parts?.agent?.status.isHung != true {
             machine.isEngineBusy = true
         } else if !engine.isBusy, let found = engine.problem.map({ Problem(.noEngine, $0).finding })
         {
             (machine.engineProblem, machine.engineFix) = (found.problem, found.fix)
         }
-        machine.upstreams = await upstreams
         // The doctor names a stopped engine or a missing tool instead of its effects.
         let hasTools = machine.hasIPRoute && machine.nftables != nil
         let explained: [Finding.Check] =
             (machine.engineProblem == nil ? [] : [.engine])
             + (hasTools ? [] : [.subnets, .firewall]) + [.kernel]
         let problems = await swarm.problems(isThorough: true)
-        machine.known += problems.filter { !explained.contains($0.check) }.map(\.finding)
+        machine.known += problems.filter { !explained.contains($0.check) && !noted.contains($0) }
+            .map(\.finding)
         machine.lacksAddress = problems.contains { $0.kind == .lostAddress }
-        let plugins =
-            swarm.manager == nil ? nil : swarm.parts?.agent?.engine?.settings.authorizationPlugins
-        machine.known += (plugins ?? []).map {
-            Finding(
-                "",
-                .engine,
-                "the authorization plugin \($0) does not see requests for the swarm",
-                fix: "give Waggle's socket only to users who may do everything"
-            )
-        }
-        if let subnet = swarm.paths?.plane.tables.gateway?.address.subnet {
-            var choice = GatewayChoice()
-            choice.configured = swarm.machine.gatewaySubnet
-            if engine.problem == nil { choice.enginePools = await swarm.engine.addressPools() }
-            machine.known +=
-                choice.objection(to: subnet).map { [Problem(.subnets, $0).finding] } ?? []
-        }
         return machine
-    }
-
-    private func checkUpstreams() async -> [UpstreamCheck] {
-        let routes = await swarm.machine.upstreams()
-        let servers =
-            routes.defaults.map { ($0, DomainName?.none) }
-            + routes.domains.flatMap { domain in domain.upstreams.map { ($0, domain.name) } }
-        var checks = servers.map { UpstreamCheck($0.address, domain: $1) }
-        var probes: [(check: Int, probe: Probe)] = []
-        for (place, (server, _)) in servers.enumerated()
-        where server.scope == nil && !server.fromSandbox && !server.isStreamOnly {
-            probes += checks[place].queries.map { (place, .datagram(server.address, $0)) }
-        }
-        let all = probes.map(\.probe)
-        guard
-            let replies = await onThread({
-                try? Probe.exchange(all, milliseconds: PeerProbes.milliseconds).replies
-            })
-        else { return checks }
-        for (place, own) in Dictionary(grouping: probes.indices, by: { probes[$0].check }) {
-            checks[place].take(own.compactMap { replies[$0] })
-        }
-        return checks
     }
 
     // MARK: Other nodes

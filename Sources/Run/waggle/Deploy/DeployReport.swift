@@ -74,6 +74,8 @@ struct DeployReport {
 
     /// Prints the ports, and the services that stay on this node.
     private func summarize(_ rollouts: [String: Rollout]) async throws {
+        async let closed =
+            rollouts.isEmpty ? .none : try? daemon.swarm("listeners", .init("stack", project.name))
         let deployed = try await daemon.services()
         var table = Table(["SERVICE", "STATE", "NODES", "PORTS"])
         for name in stack.services.map({ project.swarmName(of: $0.name) }) {
@@ -101,6 +103,7 @@ struct DeployReport {
             }
             Console.tell("the loss of \(node) would stop \(names.joined(separator: ", "))")
         }
+        for line in [String](reading: await closed) { Console.complain("note: so far, \(line)") }
         for problem in Set(rollouts.values.flatMap(\.problems)).sorted() {
             Console.complain("problem: \(problem)")
         }

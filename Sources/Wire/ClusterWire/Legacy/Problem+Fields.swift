@@ -26,6 +26,8 @@ extension Problem: WireMessage {
         coder.text(4, &kindName)
         coder.text(5, &parts.cause)
         coder.text(6, &parts.fix)
+        coder.id(7, &service)
+        coder.text(8, &name)
         complaint = kindName.isEmpty ? Complaint(stringLiteral: sentence) : parts
     }
 }

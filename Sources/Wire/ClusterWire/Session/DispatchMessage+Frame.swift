@@ -145,6 +145,7 @@ extension Welcome: WireMessage {
         coder.texts(10, &volumes)
         coder.messages(11, &projectVolumes)
         coder.texts(12, &projects)
+        coder.texts(13, &askedNames)
     }
 }
 

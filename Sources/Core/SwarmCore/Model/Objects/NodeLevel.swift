@@ -22,7 +22,7 @@ package struct NodeLevel: Hashable, Comparable, Sendable {
     package static let inspections = NodeLevel(8)
     /// `waggle.interfaces` and `waggle.ready`.
     package static let routers = NodeLevel(9)
-    /// Answers to a `VolumeSweep`, and `docker stats` for managers.
+    /// Answers to a `VolumeSweep`, `docker stats` for managers, and the checks of tasks' ports and names.
     package static let sweeps = NodeLevel(10)
     package static let current = sweeps
 

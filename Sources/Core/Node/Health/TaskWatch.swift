@@ -1,0 +1,96 @@
+package import Base
+package import SwarmCore
+
+/// Decides when to read the sockets of a node's tasks, and which of their faults have lasted long enough.
+package struct TaskWatch: Sendable {
+    private static let minute: UInt64 = 60_000
+    /// A program that reloads closes its port for a moment.
+    private static let confirmMilliseconds: UInt64 = 9_000
+    /// A name that has not failed for so long is no longer asked.
+    private static let gapMilliseconds: UInt64 = 75_000
+    private static let namesMax = 1_000
+
+    private struct Ports {
+        var due: Moment
+        var isSuspect = false
+        var problem: Problem?
+    }
+
+    private struct Failures {
+        let problem: Problem
+        let first: Moment
+        var last: Moment
+        var rounds = 0
+    }
+
+    private var ports: [TaskID: Ports] = [:]
+    /// By service and name, so that they outlast a task that gives up.
+    private var failures: [String: Failures] = [:]
+
+    /// Begins without tasks.
+    package init() {}
+
+    /// For the managers.
+    package var problems: [Problem] {
+        var seen: Set<ServiceID?> = []
+        let lasting = failures.sorted { $0.key < $1.key }.map(\.value).filter {
+            $0.rounds >= 3 && $0.last.milliseconds(since: $0.first) >= Self.minute
+        }
+        return ports.sorted { $0.key < $1.key }.compactMap(\.value.problem).filter {
+            seen.insert($0.service).inserted
+        } + lasting.map(\.problem)
+    }
+
+    /// The tasks whose sockets have to be read now.
+    package mutating func dueTasks(in assignment: Assignment, at now: Moment) -> [SwarmTask] {
+        let tasks = assignment.allTasks.filter {
+            $0.observed == .running && $0.desired < .shutdown
+                && !$0.template.value.endpoint.ports.isEmpty
+        }
+        let first = Ports(due: now.advanced(milliseconds: Self.minute - Self.confirmMilliseconds))
+        ports = Dictionary(uniqueKeysWithValues: tasks.map { ($0.id, ports[$0.id] ?? first) })
+        return tasks.filter { ports[$0.id]?.due ?? now <= now }
+    }
+
+    /// `listeners`: nil if they are not known, which changes nothing.
+    package mutating func note(_ listeners: Listeners?, of task: SwarmTask, at now: Moment) {
+        guard var known = ports[task.id] else { return }
+        if let listeners {
+            let complaint = listeners.complaint
+            known.problem =
+                known.isSuspect ? complaint.map { Problem(.listener, $0, task: task.id) } : nil
+            known.problem?.service = task.service
+            known.isSuspect = complaint != nil
+        }
+        known.due = now.advanced(
+            milliseconds: known.isSuspect
+                ? Self.confirmMilliseconds : Self.minute - Self.confirmMilliseconds
+        )
+        ports[task.id] = known
+    }
+
+    /// Takes the queries that have failed since the last call; `askedNames` are the managers'.
+    package mutating func note(
+        _ failed: [(sandbox: String, name: String)],
+        among askedNames: [String],
+        in assignment: Assignment,
+        at now: Moment
+    ) {
+        failures = failures.filter { now.milliseconds(since: $0.value.last) < Self.gapMilliseconds }
+        let known = Set(failed.isEmpty ? [] : askedNames)
+        for (sandbox, name) in failed {
+            guard let task = TaskPlan.task(ofSandbox: sandbox).flatMap({ assignment.tasks[$0] }),
+                task.service != nil,
+                case let asker = task.template.value.serviceAnnotations,
+                AskedName.keys(of: name, in: asker.stack).contains(where: known.contains)
+            else { continue }
+            var problem = Problem(.failedName, "\(asker.name) asks for \(name)")
+            (problem.service, problem.name) = (task.service, name)
+            var entry =
+                failures[problem.text] ?? Failures(problem: problem, first: now, last: .zero)
+            if entry.last != now { entry.rounds += 1 }
+            entry.last = now
+            if entry.rounds > 1 || failures.count < Self.namesMax { failures[problem.text] = entry }
+        }
+    }
+}
