@@ -44,6 +44,8 @@ package enum PathFault: String, Hashable, Sendable, Codable {
 /// Each round has a fixed number of probes at most, however many nodes there are.
 package struct PathWatch: Sendable {
     package static let roundMilliseconds: UInt64 = 1_000
+    /// The pings by which losses are counted.
+    package static let pings = 40
     /// Paths that work and are tested in one round.
     private static let turnsPerRound = 2
     /// Paths that have failed and are tested again in one round.
@@ -57,6 +59,8 @@ package struct PathWatch: Sendable {
         var round: UInt64
         var failures = 0
         var fault: PathFault?
+        /// The first and the last round of those in a row in which it has lost pings.
+        var losses: ClosedRange<UInt64>?
     }
 
     private var known: [OverlayPath: Known] = [:]
@@ -84,7 +88,28 @@ package struct PathWatch: Sendable {
 
     package mutating func note(_ fault: PathFault?, on path: OverlayPath) {
         let failures = fault == nil ? 0 : (known[path]?.failures ?? 0) + 1
-        known[path] = Known(round: round, failures: failures, fault: fault)
+        known[path] = Known(
+            round: round,
+            failures: failures,
+            fault: fault,
+            losses: known[path]?.losses
+        )
+    }
+
+    /// The paths that work, but have been losing packets for half a minute.
+    package var lossy: [OverlayPath] {
+        known.keys.sorted().filter { known[$0]?.losses?.count ?? 0 > 30 && broken[$0] == nil }
+    }
+
+    /// The paths of a round whose lost pings have to be counted; `wasSlow`: whether a probe had to be repeated.
+    package func suspects(among due: [PathProbe], wasSlow: Bool) -> [PathProbe] {
+        due.filter { known[$0.path]?.fault == nil && (wasSlow || known[$0.path]?.losses != nil) }
+    }
+
+    /// Takes how many of `pings` were answered in time; none are on a path that is only slow.
+    package mutating func note(answered: Int, on path: OverlayPath) {
+        let first = known[path]?.losses?.lowerBound ?? round
+        known[path]?.losses = (1...Self.pings * 9 / 10).contains(answered) ? first...round : nil
     }
 }
 

@@ -38,6 +38,15 @@ extension DataPlane {
         }
     }
 
+    /// How many of some pings are answered on each path, without a second try.
+    package func count(_ pings: Int, on all: [PathProbe]) async -> [OverlayPath: Int] {
+        await send(
+            all,
+            { Array(repeating: .echo($0.address, bytes: 64), count: pings) },
+            milliseconds: Probe.repeatMilliseconds - 10
+        ).mapValues { $0.count { $0 == .answered } }
+    }
+
     /// The largest MTU between the nodes with which packets pass these paths, to ten bytes.
     package func measure(_ all: [PathProbe], milliseconds: UInt64) async -> [OverlayPath: Int] {
         let sizes = Array(stride(from: 500, through: 1_450, by: 10))

@@ -16,7 +16,7 @@ package enum Probe: Hashable, Sendable {
     }
 
     /// The time in milliseconds after which a probe is sent again.
-    private static let repeatMilliseconds: UInt64 = 300
+    package static let repeatMilliseconds: UInt64 = 300
     private static let echoToken = UInt64.max
 
     /// Sends all probes at once, and blocks until each has a result or the time is over.

@@ -1,5 +1,6 @@
 import Base
 package import DataPlane
+import LinuxSystem
 package import Logging
 package import Node
 package import Overlay
@@ -14,6 +15,8 @@ package final class PathMonitor: Sendable {
     private let logger: Logger
     private let known = Mutex<[OverlayPath: PathFault]>([:])
 
+    private let lossy = Mutex<[OverlayPath]>([])
+
     package init(_ plane: DataPlane, _ orders: Watched<NodeOrders>, _ logger: Logger) {
         self.plane = plane
         self.orders = orders
@@ -24,7 +27,7 @@ package final class PathMonitor: Sendable {
 
     package var vxlanPort: UInt16? { orders.value.swarm.map { UInt16(clamping: $0.vxlanPort) } }
 
-    /// One for each broken path.
+    /// One for each path that is broken or loses packets.
     package var problems: [Problem] {
         broken.sorted { $0.key < $1.key }.prefix(10).map {
             Problem(
@@ -33,6 +36,13 @@ package final class PathMonitor: Sendable {
                 fix: "run 'waggle doctor' on a manager"
             )
         }
+            + lossy.withLock { $0 }.prefix(5).map {
+                Problem(
+                    .loss,
+                    "\(name(of: $0)) loses more than a tenth of its packets",
+                    fix: "check the cables, the switches and the load between these nodes"
+                )
+            }
     }
 
     private func name(of path: OverlayPath) -> String {
@@ -55,7 +65,15 @@ package final class PathMonitor: Sendable {
                 for (path, fault) in await plane.test(due, milliseconds: period) {
                     watch.note(fault, on: path)
                 }
+                let suspects = watch.suspects(
+                    among: due,
+                    wasSlow: end - .now <= .milliseconds(period - Probe.repeatMilliseconds)
+                )
+                for (path, count) in suspects.isEmpty
+                    ? [:] : await plane.count(PathWatch.pings, on: suspects)
+                { watch.note(answered: count, on: path) }
             }
+            lossy.withLock { $0 = watch.lossy }
             await publish(watch.broken)
             // The rate of probes is fixed.
             guard (try? await Task.sleep(until: end)) != nil else { return }
