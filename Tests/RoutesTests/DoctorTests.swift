@@ -84,8 +84,7 @@ struct DoctorTests {
                 findings = try await report(on: manager)
                 return findings.contains { $0.text("problem").hasPrefix("tasks of crowd wait") }
             }
-            // The other one says that the network is filling up.
-            #expect(Set(findings.map { $0.text("check") }) == ["addresses"])
+            #expect(findings.map { $0.text("check") } == ["addresses"])
             #expect(isNamed, "\(findings)")
         }
     }

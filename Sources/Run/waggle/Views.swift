@@ -171,7 +171,13 @@ package enum Views {
             "\(Table.cell(note["node"])): note: \(Table.cell(note["note"])).".printable()
         }
         let verdict = "No faults on \(place)\(unchecked.isEmpty ? "" : ", as far as checked")."
-        return ((lines.isEmpty ? [verdict] : lines) + notes + unchecked).joined(separator: "\n")
+        let checked =
+            document["checked"]?.arrayValue.map {
+                ["Checked: \($0.map { Table.cell($0) }.joined(separator: ", "))."]
+            } ?? []
+        return ((lines.isEmpty ? [verdict] + checked : lines) + notes + unchecked).joined(
+            separator: "\n"
+        )
     }
 
     static func table(

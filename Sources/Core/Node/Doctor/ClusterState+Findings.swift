@@ -3,7 +3,9 @@ package import SwarmCore
 
 extension ClusterState {
     /// The faults that `waggle doctor` finds in the swarm's state; `manager` is the one that asks.
-    package func findings(on manager: String) -> [Finding] {
+    ///
+    /// `services`: those that are listed already.
+    package func findings(on manager: String, besides services: [String] = []) -> [Finding] {
         var all: [Finding] = []
         for node in allNodes
         where node.level < .probes && node.description != nil && node.status.state == .ready {
@@ -27,6 +29,7 @@ extension ClusterState {
         var waiting: [String: Set<String>] = [:]
         for task in allTasks where task.isLive && task.reason?.code == .noFreeAddress {
             let service = task.template.value.serviceAnnotations.name
+            if services.contains(service) { continue }
             waiting[task.reason?.text ?? "", default: []].insert(service)
         }
         for (reason, services) in waiting.sorted(by: { $0.key < $1.key }) {
@@ -36,5 +39,14 @@ extension ClusterState {
             all.append(Finding(manager, .addresses, "tasks of \(names) wait: \(reason)", fix: fix))
         }
         return all
+    }
+
+    /// The names of the networks of the tasks that wait for an address.
+    package var crowdedNetworks: Set<String> {
+        Set(
+            allTasks.filter { $0.isLive && $0.reason?.code == .noFreeAddress }.flatMap(
+                \.template.value.networks
+            ).compactMap { NetworkID($0.target).flatMap(network)?.name }
+        )
     }
 }

@@ -13,6 +13,8 @@ package struct Diagnosis: Sendable {
     let nodes: [ExaminedNode]
     /// The place of the node that has asked.
     let own: Int
+    /// The causes of the problems that follow from the swarm's state.
+    private var shared: [String] = []
     package internal(set) var findings: [Finding] = []
     package internal(set) var notes: [DoctorNote] = []
     package internal(set) var skipped: [SkippedCheck] = []
@@ -20,7 +22,14 @@ package struct Diagnosis: Sendable {
     package internal(set) var needsConfirmation = false
 
     /// `hasPlainNetwork`: false if all networks are encrypted, so that VXLAN's port may be closed.
-    package init(_ nodes: [ExaminedNode], own: Int, vxlanPort: Int, hasPlainNetwork: Bool) {
+    package init(
+        _ nodes: [ExaminedNode],
+        own: Int,
+        vxlanPort: Int,
+        hasPlainNetwork: Bool,
+        shared: [String] = []
+    ) {
+        self.shared = shared
         self.nodes = nodes
         self.own = own
         for place in nodes.indices { checkMachine(place) }
@@ -102,6 +111,11 @@ package struct Diagnosis: Sendable {
         }
     }
 
+    /// Drops the findings that others say better.
+    package mutating func remove(problems: [String]) {
+        findings.removeAll { problems.contains($0.problem) }
+    }
+
     func result(_ from: Int, _ to: Int) -> PeerResult? { nodes[from].examination?.peers[to] }
 
     func names(_ places: some Sequence<Int>) -> String {
@@ -121,7 +135,10 @@ package struct Diagnosis: Sendable {
     private mutating func checkMachine(_ place: Int) {
         let node = nodes[place]
         guard let machine = node.examination?.machine else { return }
-        findings += machine.findings(of: node.name)
+        // Each manager lists the problems of the whole swarm.
+        findings += machine.findings(of: node.name).filter {
+            place == own || !shared.contains($0.problem)
+        }
         skipped += machine.skipped(
             of: node.name,
             isForwardingProbed: !forwarded(from: place).isEmpty
@@ -167,6 +184,15 @@ package struct Diagnosis: Sendable {
         if node.isDown, let new = successor(of: place) {
             let problem = "node \(node.id) is down, and node \(new.id) has its address now"
             return add(place, .node, problem, fix: "on \(nodes[own].name): \(node.removal)")
+        }
+        if node.isSpare, node.gossip == nil {
+            return notes.append(
+                DoctorNote(
+                    node: node.name,
+                    check: .node,
+                    text: "it is drained, and does not answer"
+                )
+            )
         }
         switch seen?.gossipPort {
         case .silent:

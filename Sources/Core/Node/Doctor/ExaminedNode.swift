@@ -10,6 +10,8 @@ package struct ExaminedNode: Sendable {
     package var managerEndpoint: SocketEndpoint?
     /// Whether the leader has marked it as down.
     package var isDown = false
+    /// Whether it is a drained worker, which may be switched off.
+    package var isSpare = false
     /// Nil if the node has not answered.
     package var examination: Examination?
     /// The problems that it has last told its managers.

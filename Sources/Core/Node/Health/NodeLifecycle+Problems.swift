@@ -8,7 +8,7 @@ extension NodeLifecycle {
     package var problems: ProblemTracker {
         var current = tracker
         current.own = lostAddresses + membershipProblems
-        current.isAlone = manager?.view?.state.nodeCount == 1
+        current.isAlone = manager?.view?.state.hasOneExpectedNode == true
         return current
     }
 

@@ -21,7 +21,7 @@ package struct ProblemTracker: Sendable {
 
     /// What follows from the node's state.
     var own: [Problem] = []
-    /// Whether the swarm has no other node.
+    /// Whether the swarm has no other node, except drained workers.
     var isAlone = false
     /// What has been retried for so long that the operator should know it.
     package private(set) var lasting: [Problem] = []

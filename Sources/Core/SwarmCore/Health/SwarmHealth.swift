@@ -53,6 +53,11 @@ package struct ServiceProblem: Hashable, Sendable {
 }
 
 extension ClusterState {
+    /// Whether all nodes but one may be switched off.
+    package var hasOneExpectedNode: Bool {
+        Array(nodes.lazy.filter { !$0.value.value.isSpare }.prefix(2)).count == 1
+    }
+
     /// What each manager lists after its own problems.
     package var problems: [Problem] {
         let ofServices = buildProblems.prefix(100) + volumeProblems.prefix(100)
@@ -73,4 +78,9 @@ extension ClusterState {
             }
         }.map(\.name).sorted()
     }
+}
+
+extension Node {
+    /// Whether it is a drained worker, which may be switched off.
+    package var isSpare: Bool { spec.availability == .drain && role == .worker }
 }

@@ -17,6 +17,12 @@ package struct SwarmDoctor: Sendable {
     /// In a large swarm, a node probes the manager that asks and this many neighbours on each side.
     private static let neighbours = 15
 
+    private static let ownChecks = ["engine", "kernel", "disks", "upstream DNS"]
+    private static let serviceChecks = [
+        "tasks", "repeated failures", "jobs", "volumes", "listeners on published ports",
+        "failing names",
+    ]
+
     private let swarm: NodeRuntime
     private let examiner: NodeExaminer
 
@@ -61,11 +67,19 @@ package struct SwarmDoctor: Sendable {
         let short = manager.shortfalls.filter { $0.service != nil }.map {
             (Finding(node.machine.name, .service, $0.cause, fix: $0.fix), $0.service)
         }
+        // A full subnet is one fact, however many tasks wait for it.
+        let crowded = state.crowdedNetworks
+        diagnosis.remove(
+            problems: NetworkRoom.all(in: state).filter { crowded.contains($0.name) }.compactMap(
+                \.warning?.complaint.cause
+            )
+        )
         let subjects = Dictionary(short) { first, _ in first }
         return Self.json(
             canCall ? nodes.map(\.shownName) : [node.machine.name],
             diagnosis,
-            state.findings(on: node.machine.name) + short.map(\.0),
+            state.findings(on: node.machine.name, besides: short.compactMap(\.1)) + short.map(\.0),
+            isWhole: canCall,
             services: { finding in
                 if case let service?? = subjects[finding] { return [service] }
                 return health.services(with: finding.problem, on: ids[finding.node] ?? [])
@@ -77,6 +91,7 @@ package struct SwarmDoctor: Sendable {
         _ names: [String],
         _ diagnosis: Diagnosis,
         _ more: [Finding] = [],
+        isWhole: Bool = false,
         services: (Finding) -> [String] = { _ in [] }
     ) -> JSONValue {
         let findings = (diagnosis.findings + more).map { finding -> JSONValue in
@@ -101,6 +116,12 @@ package struct SwarmDoctor: Sendable {
         return [
             "nodes": .strings(names), "findings": .array(findings), "unchecked": .array(skipped),
             "notes": .array(notes),
+            "checked": .strings(
+                ownChecks
+                    + (isWhole
+                        ? (names.count > 1 ? ["paths between nodes", "clocks"] : []) + serviceChecks
+                        : [])
+            ),
         ]
     }
 
@@ -152,7 +173,8 @@ package struct SwarmDoctor: Sendable {
                 vxlanPort: Int(state.cluster?.value.vxlanPort ?? 4789),
                 hasPlainNetwork: state.allNetworks.contains {
                     $0.spec.isOverlay && !$0.spec.isEncrypted
-                }
+                },
+                shared: (state.problems + manager.state.problems).map(\.complaint.cause)
             )
         }
         var all = await round(nodes, calling: nodes.map { $0.level >= .probes }, own: own, manager)
@@ -233,6 +255,7 @@ package struct SwarmDoctor: Sendable {
             )
             found.managerEndpoint = node.manager.flatMap { SocketEndpoint($0.address) }
             found.isDown = state.node(node.id)?.status.state == .down
+            found.isSpare = node.isSpare
             found.examination = examinations[place]
             found.listed = health.byNode[node.id]?.map(\.problem) ?? []
             found.gossip = IPAddress(found.address).flatMap { members[$0] }

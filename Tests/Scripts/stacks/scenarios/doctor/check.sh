@@ -172,7 +172,7 @@ fault "a subnet clashes" node2:subnets
 at 2 ip route delete 10.5.0.128/25
 check "a small network gets too many tasks" eval "docker network create -d overlay --subnet 10.6.0.0/29 tiny &&
     docker service create -d --name crowd --network tiny --replicas 6 ${server[*]}"
-fault "a subnet is full, and tasks wait for it" node1:addresses node1:addresses
+fault "a subnet is full, and tasks wait for it" node1:addresses
 check "the service is removed" docker service rm crowd
 fallocate -l 500M /run/state2/filler
 fault "a disk is nearly full" node2:disk
