@@ -1,3 +1,4 @@
+import Base
 import NodeRuntime
 import Transfers
 import DockerWire
@@ -25,8 +26,14 @@ extension ServiceRoutes {
         }
         if id != "" { json["openNode"] = overview.details(ofNode: id) }
         // The page shows an outdated state without a leader, and says so at once.
+        let lost = Problem(
+            .quorum,
+            Problem.noQuorum.complaint,
+            fix:
+                "start the other managers, or if they are gone for good, run 'docker swarm init --force-new-cluster'"
+        )
         let listed = await swarm.problems().filter { $0.kind != .quorum }
-        json["problems"] = .strings(((node.hasLeader ? [] : [.noQuorum]) + listed).map(\.text))
+        json["problems"] = .strings(((node.hasLeader ? [] : [lost]) + listed).map(\.text))
         json["swarmProblems"] = .strings(shortfalls.map(\.text))
         return json
     }

@@ -112,7 +112,8 @@ package struct SwarmOverview {
             "mode": .string((service.spec.mode ?? .replicated(replicas: 1)).name),
             "running": .integer(counts.running), "desired": .integer(counts.desired),
             "completed": .integer(counts.completed),
-            "stack": .string(service.spec.annotations.stack),
+            "atRest": .bool(service.isStopped || state.isAtRest(service)),
+            "stopped": .bool(service.isStopped), "stack": .string(service.spec.annotations.stack),
             "failed": .bool(
                 state.failedTask(ofJob: service) != nil
                     || ScheduledJob(service, in: state).map {

@@ -113,7 +113,7 @@ extension ClusterState {
     }
 
     /// Whether a service gets no further task by itself, except by a schedule.
-    func isAtRest(_ service: Service) -> Bool {
+    package func isAtRest(_ service: Service) -> Bool {
         if service.spec.annotations.labels[ServiceLabel.schedule] != nil { return true }
         let slots = currentSlots(of: service)
         return slots.count >= (service.spec.mode?.isByNode == true ? 1 : service.spec.replicaCount)

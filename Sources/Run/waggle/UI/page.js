@@ -55,7 +55,7 @@ const nodeFaults = node => node.faults ?? [node.problem].filter(Boolean);
 
 function nodeState(node) {
   const number = nodeFaults(node).length;
-  if (node.state !== "ready") return mood(node.state);
+  if (node.state !== "ready") return node.availability === "drain" ? quiet(node.state) : mood(node.state);
   if (number) return mood("failed", count(number, "problem"));
   return node.faults ? mood("ready") : mood("unknown", "ready, health unknown");
 }
@@ -82,17 +82,17 @@ function drawUpdate({ update, desired }) {
   return line(mood(update.state), bar, `${update.current} of ${desired} updated`, quiet(update.message));
 }
 
+// Only the daemon calls something a problem.
 function serviceMood(service) {
   if (!service.faults) return "busy";
-  const hasFailed = service.failed || service.faultCount || MOODS[service.update?.state] === "bad";
-  if (hasFailed) return "bad";
-  if (service.mode.endsWith("job")) return service.running || service.problemCount ? "busy" : service.completed ? "good" : "quiet";
-  if (service.running < service.desired) return service.running ? "busy" : "bad";
+  if (service.faultCount) return "bad";
+  if (service.atRest && !service.running) return service.completed ? "good" : "quiet";
+  if (service.mode.endsWith("job") || service.running < service.desired) return "busy";
   return service.desired ? "good" : "quiet";
 }
 
 function serviceLine(service) {
-  const tasks = !service.faults ? "unknown" : service.mode.endsWith("job")
+  const tasks = !service.faults ? "unknown" : service.stopped ? "stopped" : service.mode.endsWith("job")
     ? `${service.failed ? "failed" : `${service.running} running`}, ${service.completed} completed`
     : `${service.running}/${service.desired}`;
   return line(element("strong", "", link("service", service.name)), service.stack && quiet(link("filter", service.stack)),
@@ -104,10 +104,10 @@ function drawFaults({ faults, faultCount }) {
   return [...faults ?? [], ...more].map(text => element("p", "bad", text));
 }
 
-// Services that lack tasks come before those with only a problem of their nodes.
+// Among those with problems, services that lack tasks come first.
 function serviceRank(service) {
-  const rank = ["bad", "busy"].indexOf(serviceMood({ ...service, faultCount: 0 }));
-  return rank >= 0 ? rank : service.faultCount ? 2 : 3;
+  if (service.faultCount) return service.failed || service.running < service.desired ? 0 : 1;
+  return serviceMood(service) === "busy" ? 2 : 3;
 }
 
 function drawService(service) {
@@ -116,7 +116,7 @@ function drawService(service) {
     serviceLine(service),
     drawUpdate(service), drawFaults(service),
     service.problems.map(task => line(quiet(task.count > 1 ? count(task.count, "task") : task.name),
-      taskMood(task.state === "running" ? "" : task.state, task.state), task.reason)),
+      service.faultCount ? taskMood(task.state === "running" ? "" : task.state, task.state) : quiet(task.state), task.reason)),
     service.homes.flatMap(home => home.others.map(other => line(quiet(home.task),
       element("span", other.kind === "earlier" ? "bad" : "", `${other.kind} data of ${other.volumes.join(", ")} is on ${other.node}`),
       quiet(`its home is ${home.node}`)))),
@@ -218,7 +218,8 @@ function verdict(swarm) {
 
 function draw(swarm) {
   const running = swarm.nodes.reduce((sum, node) => sum + (node.tasks.running ?? 0), 0);
-  const figures = [count(swarm.nodes.length, "node"), count(swarm.services.length, "service"), count(running, "running task")];
+  const tasks = swarm.nodes.every(node => node.state === "unknown") ? "tasks unknown" : count(running, "running task");
+  const figures = [count(swarm.nodes.length, "node"), count(swarm.services.length, "service"), tasks];
   show("summary", [`${figures.join(", ")}, seen from ${swarm.node}`], text => text);
   if (byID("details").hidden) drawSwarm(swarm);
   else drawDetails(swarm);
