@@ -106,6 +106,7 @@ struct FormatTests {
             let project = try StateReader.state(of: FormatFixture.snapshot(rules: rules))
             for service in project.allServices { walk.visit(service) }
             for record in project.volumes.allRecords { walk.visit(record) }
+            for node in project.allNodes { walk.visit(node) }
             walk.visit(project.volumes.common)
         }
         walk.visit(state.ipamState.memory)

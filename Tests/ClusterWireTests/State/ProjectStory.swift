@@ -4,7 +4,7 @@ import Raft
 import SwarmCore
 import Testing
 
-/// The log of `fixtures/cluster/10`: it continues that of `9` with a stopped service and the owner of its volume.
+/// The log of `fixtures/cluster/10`: it continues that of `9` with a stopped service, the owner of its volume, and failures.
 struct ProjectStory {
     private(set) var entries: [[UInt8]] = []
     private(set) var snapshot: [UInt8] = []
@@ -29,8 +29,52 @@ struct ProjectStory {
             Self.change(.markOwn, by: "site", on: own),
             Self.change(.markExternal, by: "backup", on: own)
         )
+        try addFailures(on: own)
         snapshot = StateSnapshot.bytes(of: state)
         try add(Self.change(.forget, by: "site", on: own))
+    }
+
+    /// A replicated service, a global one and a job each get a memory, and the node reports a name.
+    private mutating func addFailures(on node: NodeID) throws {
+        let modes: [ServiceSpec.Mode] = [
+            .replicated(replicas: 1), .global, .replicatedJob(concurrentMax: 1, completions: 1),
+        ]
+        for (number, mode) in modes.enumerated() {
+            var (spec, container) = (ServiceSpec(), ContainerSpec())
+            container.image = "app:1"
+            (spec.annotations.name, spec.mode, spec.task.runtime) = (
+                "failing\(number)", mode, .container(container)
+            )
+            spec.task.restart = RestartPolicy()
+            spec.task.restart?.condition = .none
+            let id = try #require(ServiceID(spec.annotations.name))
+            try add(.createService(id, spec))
+            let version = state.applied
+            for (run, end) in [TaskState.complete, .failed].enumerated() {
+                var task = NewTask(
+                    id: try #require(TaskID("\(id)x\(run)")),
+                    service: id,
+                    specVersion: version
+                )
+                (task.slot, task.node) = mode == .global ? (0, node) : (1, nil)
+                task.jobIteration = mode.isJob ? Version(UInt64(run)) : nil
+                try add(
+                    .createTask(task),
+                    .assign(task.id, node, []),
+                    .report(task.id, node, TaskStatus(state: end, error: "exit 1"))
+                )
+                var next = JobStatus()
+                next.iteration = Version(UInt64(run) + 1)
+                if mode.isJob { try add(.setJobStatus(id, next)) }
+            }
+        }
+        var (description, problem) = (
+            state.node(node)?.description ?? NodeDescription(),
+            Problem(.failedName, "failing0 asks for db")
+        )
+        (problem.service, problem.name) = (ServiceID("failing0"), "db")
+        description.problems = ProblemList([problem])
+        try add(.describeNode(node, description))
     }
 
     private static func change(

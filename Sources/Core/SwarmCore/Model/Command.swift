@@ -122,7 +122,7 @@ package struct RulesVersion: Hashable, Comparable, Sendable {
     package static let problems = RulesVersion(8)
     /// Managers know the rules of Compose projects, and when a deploy has sent all its changes.
     package static let projects = RulesVersion(9)
-    /// Services can be stopped, volumes have owners, and a project's one-off containers join its networks.
+    /// Services can be stopped and remember failures, volumes have owners, and a project's one-off containers join its networks.
     package static let stops = RulesVersion(10)
     /// The newest version that this build knows.
     package static let newest = RulesVersion(10)
