@@ -66,5 +66,10 @@ for way in ${WAYS:-compose waggle}; do
     VERSION=2
     check "$way replaces them" up compose.yaml
     serve changed
+    if [ "$way" = waggle ]; then
+        # Ports and names count after a minute.
+        sleep 80
+        check "none of them has a problem" not prints '"check":"service"' eval 'waggle_on 1 doctor --json || true'
+    fi
     [ "$way" = waggle ] || for file in compose edge; do check "Compose removes them" docker compose -f "$file.yaml" down --volumes; done
 done
