@@ -1,11 +1,20 @@
 # shellcheck shell=bash
-# The steps of docs/tutorial.md on two guests that have Waggle, and the routing mesh between them.
+# A stack on two guests that have Waggle, with an update, a lost node, and the routing mesh between them.
 # shellcheck disable=SC2016 # The guests expand the variables of their commands.
-declare root work
+declare work
 
 # A health check in each second would take all of an emulated processor, and one alone can take a minute.
-sed -n "/<< 'END'/,/^    END/{//!s/^    //p}" "$root/docs/tutorial.md" |
-    sed 's/interval: 1s/interval: 1m, start_interval: 20s, timeout: 5m, start_period: 10m/; s/replicas: 3/replicas: 2/' > "$work/share/shop.yml"
+cat > "$work/share/shop.yml" << 'END'
+services:
+  web:
+    image: busybox:1.36
+    hostname: "web{{.Task.Slot}}"
+    command: sh -c 'mkdir /www && hostname > /www/index.html && exec httpd -f -h /www'
+    init: true
+    ports: ["8080:80"]
+    healthcheck: {test: wget -qO- 127.0.0.1, interval: 1m, start_interval: 20s, timeout: 5m, start_period: 10m}
+    deploy: {replicas: 2}
+END
 printf '%s\n' '#!/bin/sh' 'printf "\r\n%s\n" "$REMOTE_ADDR"' > "$work/share/peer"
 fetch() { client curl --noproxy '*' -fs -m 10 "http://$1" | grep "$2"; }
 

@@ -7,9 +7,7 @@ source "$root/Tests/Scripts/stacks/transcript.sh"
 mkdir -p image/bin
 cp /bin/busybox image/bin/
 for name in $(busybox --list); do [ -e "image/bin/$name" ] || ln -s busybox "image/bin/$name"; done
-for n in 1 2 3; do
-    for name in 1.36 1.37; do tar -C image -c . | on "$n" import -m "$name" -c 'ENV PATH=/bin' - "busybox:$name" > /dev/null; done
-done
+tar -C image -c . | docker import -c 'ENV PATH=/bin' - busybox:1.36 > /dev/null
 timeout 20m python3 "$root/fixtures/demo/upstream.py" "$work/upstream" 192.0.2.254 53 &
 helpers=($!)
 trap 'kill "${helpers[@]}"; stop_nodes' EXIT
