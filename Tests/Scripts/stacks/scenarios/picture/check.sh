@@ -1,0 +1,19 @@
+# shellcheck shell=bash
+# The page shows a shop with one problem. PICTURE=$PWD/docs/page.png renews the README's picture.
+declare waggle work
+
+check "the swarm is created" docker swarm init --advertise-addr 192.0.2.1
+for n in 2 3; do check "node$n joins" on "$n" swarm join --token "$(docker swarm join-token -q manager)" 192.0.2.1:2377; done
+eventually "the nodes are well" waggle_on 1 doctor
+# busybox stands in for the programs.
+for image in $(docker compose config --images); do docker tag box:1 "$image"; done
+check "the shop is deployed" waggle_on 1 deploy
+eventually "a service listens on the wrong address" prints 'shop_admin publishes 3000' waggle_on 1 status
+
+WAGGLE_SOCKET=$work/1/waggle.sock "$waggle" ui > "$work/url" &
+ui=$!
+trap 'kill "$ui"; stop_nodes' EXIT
+eventually "the page is served" grep http "$work/url"
+browse() { timeout 60 chromium --headless --no-sandbox --disable-gpu "--user-data-dir=$work/browser" --virtual-time-budget=1500 "$@" "$(< "$work/url")"; }
+check "it counts one problem" prints 'id="verdict"[^>]*><strong class="bad">1 problem' browse --dump-dom
+check "the picture is taken" browse --hide-scrollbars --window-size=1100,900 "--screenshot=${PICTURE:-$work/page.png}"
