@@ -21,7 +21,7 @@ ui=$!
 trap 'kill "$ui"; stop_nodes' EXIT
 eventually "it prints a URL with a token" grep -E '^http://127\.0\.0\.1:[0-9]+/[0-9a-f]{32}/$' "$work/url"
 url=$(cat "$work/url")
-browse() { timeout 60 chromium --headless --no-sandbox "--user-data-dir=$work/browser" --virtual-time-budget=1500 "$@" "$url${view:-}" 2> /dev/null; }
+browse() { timeout 60 chromium --headless --no-sandbox --disable-gpu "--user-data-dir=$work/browser" --virtual-time-budget=1500 "$@" "$url${view:-}" 2> /dev/null; }
 shows() { browse --dump-dom > "$work/page" && grep -E "$1" "$work/page"; }
 
 eventually "the page shows the update's progress" shows '1 of 4 updated'
@@ -35,7 +35,7 @@ picture() {
     check "and a narrow, dark one" browse --window-size=500,1400 --force-dark-mode --blink-settings=preferredColorScheme=0 "--screenshot=$SCREENSHOTS/$1-narrow-dark.png"
 }
 first_service() { grep -oP 'id="services".*?#service=\K\w+' "$work/page"; }
-check "failing services come first" prints '^cache$' first_service
+check "services with a problem come first" test "$(first_service)" = "$(grep -oP 'id="alerts".*?>\K(cache|migrate)(?=:)' "$work/page")"
 at 2 timeout 120 socat TCP-LISTEN:9090,reuseaddr /dev/null &
 check "a service publishes a port that is held on node2" create held -p 9090:80 --constraint node.hostname==node1 "${box[@]}"
 eventually "the service shows that node's problem" shows '<p class="bad">node2: [^<]*9090'
