@@ -2,7 +2,6 @@
 # Real programs get the same requests under Compose and under `waggle deploy`: at first, after a kill, and after a change.
 declare images
 
-[ "$images/apps.tar" -nt make-image ] || ./make-image "$images/apps.tar"
 for n in 1 2; do on "$n" import -c 'ENV PATH=/usr/sbin:/usr/bin:/opt/conda/bin' "$images/apps.tar" apps > /dev/null; done
 wg() { docker run -i --rm --network none apps wg "$@"; }
 GATEWAY_KEY=$(wg genkey < /dev/null)
