@@ -41,11 +41,15 @@ package struct Listeners: Sendable {
             }
             // The states are LISTEN, and that of a UDP socket without a peer.
             guard words.count > 3, words[3] == (isTCP ? "0A" : "07"),
-                let endpoint = Self.endpoint(words[1]),
-                endpoint.address != .v4(IPv4Address(127, 0, 0, 11))
+                let endpoint = Self.endpoint(words[1])
             else { continue }
-            sockets.append((endpoint, isTCP))
+            add(endpoint, isTCP: isTCP)
         }
+    }
+
+    /// Adds one listener, unless it is Waggle's resolver.
+    package mutating func add(_ endpoint: SocketEndpoint, isTCP: Bool) {
+        if endpoint.address != .v4(IPv4Address(127, 0, 0, 11)) { sockets.append((endpoint, isTCP)) }
     }
 
     /// Whether no further table can show a problem.

@@ -19,7 +19,12 @@ extension Listeners {
                 guard var listeners = Listeners(task, in: assignment),
                     let pid = task.status.container?.pid, pid > 0
                 else { return nil }
-                for table in tables where !listeners.isSettled {
+                let tcp = try? NetworkNamespace.inside(path: "/proc/\(pid)/ns/net") {
+                    ListeningSockets.all()
+                }
+                for endpoint in tcp ?? [] { listeners.add(endpoint, isTCP: true) }
+                for table in tables
+                where !listeners.isSettled && (tcp == nil || table.hasPrefix("udp")) {
                     if let text = try? TextFile.read(
                         path: "/proc/\(pid)/net/\(table)",
                         bytesMax: bytesMax

@@ -27,6 +27,7 @@ package final class NetlinkSocket: Sendable {
     /// The part of the kernel that receives the messages (netlink(7)).
     package enum Receiver: Int32, Sendable {
         case routes = 0
+        case sockets = 4
         case packetFilter = 12
     }
 
