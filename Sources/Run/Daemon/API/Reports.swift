@@ -37,7 +37,10 @@ enum Reports {
             list.append(Problem(kind, cause, fix: fix))
         }
         let failures = state.server.redirectFailures
-        for hosted in sorted(state.keeper.sandboxes) {
+        let troubled = state.keeper.sandboxes.filter {
+            $1.error != nil || $1.filesError != nil || failures[$1.slot] != nil
+        }
+        for hosted in sorted(troubled) {
             if let why = failures[hosted.slot] {
                 add(
                     .resolverRules,
