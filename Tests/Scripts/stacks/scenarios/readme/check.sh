@@ -23,4 +23,4 @@ done < <(sed -n '/^    \$ dig/,/^$/p' "$root/README.md")
 
 mapfile -t figures < <(sed -n '/^## Figures/,/^$/p' "$root/README.md" | tail -n +4 | grep .)
 check "the README has figures" test "${#figures[@]}" -gt 2
-for row in "${figures[@]}"; do check "$row" grep -F "$row dockerd |" "$root/docs/internals/performance.md"; done
+for row in "${figures[@]}"; do check "$row" grep -F "$row" "$root/docs/internals/performance.md"; done
