@@ -63,6 +63,22 @@ struct DiagnosisTests {
 
     private let lost = PeerResult.Path(fault: .unreachable)
 
+    @Test("a network that fills up is one fact, although its counts change")
+    func changingCounts() {
+        var swarm = Swarm()
+        swarm.machine.known = ["a", "b"].map {
+            Finding("", .addresses, "network \($0) is filling up: 1 of 6", fix: "")
+        }
+        let later = ["network a is filling up: 0 of 6"]
+        var diagnosis = swarm.diagnosis
+        diagnosis.remove(problems: later)
+        #expect(diagnosis.findings.map(\.problem) == ["network b is filling up: 1 of 6"])
+        #expect(
+            Diagnosis(swarm.nodes, own: 0, vxlanPort: 4789, hasPlainNetwork: true, shared: later)
+                .findings == diagnosis.findings
+        )
+    }
+
     /// A change has exactly one finding, which contains the text.
     private func finds(_ text: String, _ change: Change) {
         var swarm = Swarm()

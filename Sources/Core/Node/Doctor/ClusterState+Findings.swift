@@ -30,7 +30,12 @@ extension ClusterState {
         for task in allTasks where task.isLive && task.reason?.code == .noFreeAddress {
             let service = task.template.value.serviceAnnotations.name
             if services.contains(service) { continue }
-            waiting[task.reason?.text ?? "", default: []].insert(service)
+            // Each task has the counts of its own attempt, in parentheses.
+            let reason = task.reason?.text ?? ""
+            let earlier = waiting.keys.filter {
+                $0.prefix { $0 != "(" } == reason.prefix { $0 != "(" }
+            }.min()
+            waiting[earlier ?? reason, default: []].insert(service)
         }
         for (reason, services) in waiting.sorted(by: { $0.key < $1.key }) {
             let names = services.sorted().prefix(5).joined(separator: ", ")

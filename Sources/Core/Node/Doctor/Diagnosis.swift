@@ -113,7 +113,7 @@ package struct Diagnosis: Sendable {
 
     /// Drops the findings that others say better.
     package mutating func remove(problems: [String]) {
-        findings.removeAll { problems.contains($0.problem) }
+        findings.removeAll { problems.contains(where: $0.says) }
     }
 
     func result(_ from: Int, _ to: Int) -> PeerResult? { nodes[from].examination?.peers[to] }
@@ -137,7 +137,7 @@ package struct Diagnosis: Sendable {
         guard let machine = node.examination?.machine else { return }
         // Each manager lists the problems of the whole swarm.
         findings += machine.findings(of: node.name).filter {
-            place == own || !shared.contains($0.problem)
+            place == own || !shared.contains(where: $0.says)
         }
         skipped += machine.skipped(
             of: node.name,
@@ -234,5 +234,13 @@ package struct Diagnosis: Sendable {
                 why: "it has not answered in time; try again, or run waggle doctor there"
             )
         }
+    }
+}
+
+extension Finding {
+    /// Whether this is the same fact; the counts of a network's addresses can change during an examination.
+    fileprivate func says(_ cause: String) -> Bool {
+        check == .addresses
+            ? problem.prefix { $0 != ":" } == cause.prefix { $0 != ":" } : problem == cause
     }
 }
