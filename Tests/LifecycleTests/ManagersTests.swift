@@ -24,8 +24,10 @@ struct ManagersTests {
 
     @Test("a swarm keeps its promises while its managers fail and change")
     func frequent() {
-        let three = Seeds.of([1, 2, 3, 4, 5, 23] as [UInt64], atLeast: 4).map { world($0) }
-        let five = Seeds.of([1, 2, 3, 4] as [UInt64]).map { world($0, managers: 5, nodes: 8) }
+        let three = Seeds.of([1, 2, 3, 4, 5, 23] as [UInt64], atLeast: 6).map { world($0) }
+        let five = Seeds.of([1, 2, 3, 4] as [UInt64], atLeast: 4).map {
+            world($0, managers: 5, nodes: 8)
+        }
         let figures = SwarmWorld.run(three + five)
         for fault in SwarmPlan.faults(managers: 3) { #expect(figures[fault.rawValue] ?? 0 > 0) }
         let names = ["leaders", "answered", "unanswered", "forwarded", "restored", "down", "left"]
@@ -97,7 +99,7 @@ struct ManagersTests {
     func clocks() {
         // The first one found a bug once.
         let figures = SwarmWorld.run(
-            Seeds.of([13, 3, 1, 2, 4, 5, 6] as [UInt64], atLeast: 2).map {
+            Seeds.of([13, 3, 1, 2, 4, 5, 6] as [UInt64], atLeast: 7).map {
                 world($0) {
                     $0.faultMilliseconds = 40_000
                     $0.seconds = 600
