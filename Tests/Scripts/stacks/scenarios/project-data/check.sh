@@ -84,7 +84,9 @@ writers() {
 
     check "the task stops" docker service scale shop_db=0
     eventually "and has no container" not prints . containers shop
-    check "Compose starts on the data" on 2 compose -f compose.yaml -f - up --wait <<< 'services: {db: {network_mode: none}}'
+    check "Waggle's socket refuses Compose" refuses 'is deployed on the swarm' on 2 compose up --wait
+    check "at the engine's, it starts on the data" docker -H "unix://$work/2/engine/engine.sock" \
+        compose -f compose.yaml -f - up --wait <<< 'services: {db: {network_mode: none}}'
     check "the service is scaled up" docker service scale -d shop_db=1
     eventually "its node holds the task back" prints 'container shop-db-1' told docker service ps --no-trunc shop_db
     check "the advice is followed" follow 2 'docker compose'
