@@ -157,14 +157,14 @@ package final class Agent: Sendable {
             "the container engine has not answered for \(Self.hangSeconds) s",
             fix: "systemctl restart \(engine.isPodman ? "podman" : "docker")"
         )
-        // The sleep only throws when the task is cancelled.
+        // A hang sends no event; the sleep only throws when the task is cancelled.
         while (try? await Task.sleep(for: status.isHung ? .seconds(1) : Self.pingPeriod)) != nil {
             let asked = ContinuousClock.now
             let reply = try? await http.send(
                 HTTPRequest("GET", "/_ping"),
                 timeoutMilliseconds: Self.hangSeconds * 1_000
             )
-            // The end of the events tells of an engine that is gone.
+            // An early failure is no hang: a stopped engine is noticed when its event stream closes.
             guard reply != nil || asked + .seconds(Self.hangSeconds) <= .now else { continue }
             shared.withLock { shared in
                 if Task.isCancelled { return }
