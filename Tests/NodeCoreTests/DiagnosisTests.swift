@@ -130,6 +130,7 @@ struct DiagnosisTests {
     func machine() {
         skips(nil) { _ in }
         skips("slow to answer") { $0.machine.isEngineBusy = true }
+        skips("cannot be read") { $0.machine.unreadServices = ["web"] }
         finds("n1: too old. install another") {
             $0.machine.engineProblem = "too old; install another"
         }

@@ -59,7 +59,7 @@ struct ServingTests {
         )
     }
 
-    @Test("a port counts after a minute, and sockets that cannot be read change nothing")
+    @Test("a port counts after a minute, and sockets that cannot be read keep the verdict")
     func ports() {
         let (all, _) = assignment([PortConfig(target: 80, published: 1)])
         var watch = TaskWatch()
@@ -68,8 +68,10 @@ struct ServingTests {
                 watch.note(second < 100 ? Listeners(task, in: all) : nil, of: task, at: at(second))
             }
             #expect(watch.problems.count == (second <= 60 ? 0 : 1), "\(second)")
+            #expect(watch.unreadServices == (second <= 100 ? [] : ["web"]), "\(second)")
         }
         _ = watch.dueTasks(in: Assignment(), at: at(205))
+        #expect(watch.unreadServices == [])
         #expect(watch.problems == [])
     }
 

@@ -8,6 +8,13 @@ import Synchronization
 package final class CheckResults: Sendable {
     private let machine = Mutex(MachineWatch())
     private let tasks = Mutex<[Problem]>([])
+    private let unread = Mutex<[String]>([])
+
+    /// The services with a task on this node whose sockets could not be read.
+    package var unreadServices: [String] {
+        get { unread.withLock { $0 } }
+        set { unread.withLock { $0 = newValue } }
+    }
 
     /// Reads or changes what is known of the machine.
     package func withMachine<Value: Sendable>(_ body: (inout MachineWatch) -> Value) -> Value {

@@ -49,6 +49,8 @@ package struct MachineState: Hashable, Sendable, Codable {
     package var engineFix: String?
     /// Whether the engine has not answered yet.
     package var isEngineBusy: Bool?
+    /// The services with a task whose sockets could not be read; nil from an older node.
+    package var unreadServices: [String]?
     package var firewall = Firewall.nftables
     package var chains: [FirewallChain]?
     /// The chains that can close a published port; nil if that is unknown, as from an older node.
@@ -153,6 +155,14 @@ package struct MachineState: Hashable, Sendable, Codable {
                     "its container engine",
                     why: "it is slow to answer; try again in 15 s"
                 )
+            )
+        }
+        all += (unreadServices ?? []).map {
+            SkippedCheck(
+                node,
+                .service,
+                "whether \($0) listens on its published ports",
+                why: "the sockets of its task cannot be read; try again in a minute"
             )
         }
         guard !isForwardingProbed, let forwarding else { return all }

@@ -13,6 +13,8 @@ package struct TaskWatch: Sendable {
     private struct Ports {
         var due: Moment
         var isSuspect = false
+        /// The service's name, while the task's sockets cannot be read.
+        var unread: String?
         var problem: Problem?
     }
 
@@ -41,20 +43,27 @@ package struct TaskWatch: Sendable {
         } + lasting.map(\.problem)
     }
 
+    /// The services with a task whose sockets could not be read, for the doctor.
+    package var unreadServices: [String] {
+        // Unordered: the result is sorted.
+        Set(ports.values.compactMap(\.unread)).sorted()
+    }
+
     /// The tasks whose sockets have to be read now.
     package mutating func dueTasks(in assignment: Assignment, at now: Moment) -> [SwarmTask] {
         let tasks = assignment.allTasks.filter {
             $0.observed == .running && $0.desired < .shutdown
-                && !$0.template.value.endpoint.ports.isEmpty
+                && (ports[$0.id] != nil || Listeners($0, in: assignment) != nil)
         }
         let first = Ports(due: now.advanced(milliseconds: Self.minute - Self.confirmMilliseconds))
         ports = Dictionary(uniqueKeysWithValues: tasks.map { ($0.id, ports[$0.id] ?? first) })
         return tasks.filter { ports[$0.id]?.due ?? now <= now }
     }
 
-    /// `listeners`: nil if they are not known, which changes nothing.
+    /// `listeners`: nil if they cannot be read, which keeps the last verdict.
     package mutating func note(_ listeners: Listeners?, of task: SwarmTask, at now: Moment) {
         guard var known = ports[task.id] else { return }
+        known.unread = listeners == nil ? task.template.value.serviceAnnotations.name : nil
         if let listeners {
             let complaint = listeners.complaint
             known.problem =

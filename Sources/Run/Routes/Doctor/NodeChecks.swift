@@ -50,6 +50,7 @@ package struct NodeChecks {
                 tasks.note(listeners, of: task, at: Clock.now())
             }
         }
+        swarm.checks.unreadServices = tasks.unreadServices
         // An older leader would list them as the node's own.
         swarm.checks.note(ofTasks: orders?.swarm?.level ?? .first >= .sweeps ? tasks.problems : [])
     }

@@ -53,6 +53,7 @@ struct NodeExaminer: Sendable {
         }
         machine.version = WaggleVersion.text
         machine.upstreams = await upstreams
+        machine.unreadServices = Array(swarm.checks.unreadServices.prefix(20))
         machine.known += checks.engineFindings(
             pools: engine.problem == nil ? await swarm.engine.addressPools() : nil
         )
