@@ -206,12 +206,18 @@ struct BuildTests {
         let new = try testBuild("2")
         swarm.node.image = .local(new)
         try swarm.deploy(body)
+        try swarm.run(seconds: 70)
+        #expect(swarm.state.shortfalls(at: swarm.time) == [])
         for name in ["a", "b", "c"] {
             try swarm.describe(name) { $0[note: new] = .told("the disk is full") }
         }
         try swarm.run(seconds: 60)
         #expect(swarm.live("web").count { $0.observed == .running } == 3)
         #expect(try "\(swarm.send("GET", "/tasks").json ?? .null)".contains(": the disk is full"))
+        #expect(
+            swarm.state.shortfalls(at: swarm.time).map { $0.cause.hasSuffix(": the disk is full") }
+                == [true]
+        )
         for name in ["a", "b", "c"] { try swarm.describe(name) { $0[note: new] = .present } }
         try swarm.run(seconds: 60)
         #expect(builds(swarm) == [new])

@@ -28,7 +28,8 @@ package struct ModelSwarm: ~Copyable {
     private var nextBeat = Moment.zero
 
     package var state: ClusterState { store.state }
-    private var time: Timestamp { Timestamp(nanoseconds: start + Int64(now.nanoseconds)) }
+    /// The calendar time.
+    package var time: Timestamp { Timestamp(nanoseconds: start + Int64(now.nanoseconds)) }
 
     /// The first node is the manager that answers; all are ready.
     package init(nodes names: [String] = ["node-a"], start: Timestamp) throws {

@@ -134,6 +134,33 @@ final class ShortfallTests {
         try expectNone(for: 230)
     }
 
+    @Test(
+        "a copy of an image gets as much time as a pull, unless it has failed",
+        arguments: [
+            ("\(BuildStatus.copying(source: "a", bytes: 0))", 600),
+            ("\(BuildStatus.unpacking)", 600),
+            ("waiting for a copy of app from another node", 600),
+            ("waiting for the last writer of its folder to stop", 600),
+            ("\(BuildStatus.failed(source: "a", .stalled))", 60), ("cannot check the volume", 60),
+        ]
+    )
+    func copy(error: String, seconds: Int) throws {
+        let id = try create(image: "app:stuck")
+        try cluster.pass(seconds: 5)
+        for task in cluster.state.tasks(of: id) {
+            try cluster.apply(
+                .report(
+                    task.id,
+                    try #require(task.node),
+                    TaskStatus(state: .preparing, error: error)
+                )
+            )
+        }
+        try expectNone(for: seconds - 5)
+        try cluster.pass(seconds: 10)
+        #expect(listed.map(\.cause) == ["web: 2 tasks do not run: \(error)"])
+    }
+
     @Test("a task that hangs has an unknown cause")
     func unknown() throws {
         _ = try create(image: "app:stuck")

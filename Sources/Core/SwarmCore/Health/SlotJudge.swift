@@ -139,6 +139,12 @@ struct SlotJudge {
         {
             return order.isStuck ? Flaw(kind: .order, detail: order.text) : nil
         }
+        if task.awaitsRoom, let old = place.standing.first(where: \.value.isServing),
+            let build = state.missingBuild(after: old.value)
+        {
+            // The update pauses if the copy takes too long.
+            return build.isProgress ? nil : Flaw(kind: .node, detail: build.text)
+        }
         if task.observed < .assigned,
             let reason = task.problem == "" ? service.reason ?? task.reason : task.reason
         {
@@ -146,8 +152,10 @@ struct SlotJudge {
             return Flaw(kind: isForData ? .data : .unplaced, detail: reason.text)
         }
         let told = max(task.status.appliedAt, task.meta.createdAt)
-        // A copy of an image tells of its progress in the same way.
-        if task.status.error != "", isLong(from: told) {
+        if case let error = task.status.error, error != "", isLong(from: told) {
+            // Engines are silent while they pack or unpack an image, as during a pull.
+            let isWork = BuildStatus.isProgress(error) || error.hasPrefix(Work.lastWriterText)
+            if isWork, time < told.advanced(by: UpdateProgress.progressMax) { return nil }
             return Flaw(kind: .node, detail: task.problem)
         }
         let isDelayed = task.restarts > 0 && task.desired == .ready && time < rule.start(of: shared)

@@ -23,6 +23,16 @@ package enum BuildStatus: Hashable, Sendable, Complaining {
         self = text == Self.present.description ? .present : .told(String(text.prefix(1_000)))
     }
 
+    /// Whether a task's error says that its build is on its way, and nothing has gone wrong.
+    static func isProgress(_ text: String) -> Bool {
+        ["waiting for a copy", "copying the image", "unpacking the image"].contains(
+            where: text.hasPrefix
+        )
+            && !text.contains(retryText)
+    }
+
+    private static let retryText = "failed, and is tried again"
+
     /// The text for users.
     package var complaint: Complaint {
         switch self {
@@ -37,7 +47,7 @@ package enum BuildStatus: Hashable, Sendable, Complaining {
                 case .cancelled: "a node is not ready"
                 case .refused(let text): String(text.prefix(500))
                 }
-            return "copying the image from \(source) failed, and is tried again: \(cause)"
+            return "copying the image from \(source) \(Self.retryText): \(cause)"
         case .lost(let build, let name):
             return
                 Complaint(

@@ -28,11 +28,12 @@ extension ClusterState {
     }
 
     /// Why an old task does not make room yet; nil if its node needs no build, or has it.
-    func missingBuild(after old: SwarmTask) -> String? {
+    func missingBuild(after old: SwarmTask) -> (text: String, isProgress: Bool)? {
         guard let build = nextBuild(after: old), let node = old.node.flatMap({ find($0) })?.value
         else { return nil }
         let note = node.description?[note: build] ?? .told("waiting for a copy of the image")
-        return note == .present ? nil : "\(node.callName): \(note)"
+        return note == .present
+            ? nil : ("\(node.callName): \(note)", BuildStatus.isProgress(note.description))
     }
 
     /// The running tasks of a service whose successors in an update have no node.
@@ -53,11 +54,11 @@ extension ClusterState {
             return [:]
         }
         var all: [TaskID: String] = [:]
-        for (old, new) in predecessors(in: service) { all[new] = missingBuild(after: old) }
+        for (old, new) in predecessors(in: service) { all[new] = missingBuild(after: old)?.text }
         return all
     }
 }
 
 extension SwarmTask {
-    fileprivate var awaitsRoom: Bool { observed < .assigned && cause == .updated && isStanding }
+    var awaitsRoom: Bool { observed < .assigned && cause == .updated && isStanding }
 }

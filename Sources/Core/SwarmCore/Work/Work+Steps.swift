@@ -4,6 +4,9 @@ import HeapModule
 
 /// Begins and ends the steps of each task.
 extension Work {
+    /// Begins the error of a task that waits out another one's grace period.
+    static let lastWriterText = "waiting for the last writer"
+
     /// Finds the task's next step and begins it, if it may begin.
     mutating func advance(_ id: TaskID, at now: Moment) {
         // Strangers are only removed once all tasks of this node are known.
@@ -30,7 +33,7 @@ extension Work {
             timers.insert(Timer(moment: end, task: id))
         } else if case .start = step, let data = awaitedData(of: run, at: now) {
             timers.insert(Timer(moment: now.advanced(milliseconds: 100), task: id))
-            explain(id, "waiting for the last writer of its \(data) to stop", at: now)
+            explain(id, "\(Self.lastWriterText) of its \(data) to stop", at: now)
         } else {
             begin(step, for: run, at: now)
         }
