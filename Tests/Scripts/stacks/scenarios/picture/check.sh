@@ -14,6 +14,4 @@ WAGGLE_SOCKET=$work/1/waggle.sock "$waggle" ui > "$work/url" &
 ui=$!
 trap 'kill "$ui"; stop_nodes' EXIT
 eventually "the page is served" grep http "$work/url"
-browse() { timeout 60 chromium --headless --no-sandbox --disable-gpu "--user-data-dir=$work/browser" --virtual-time-budget=1500 "$@" "$(< "$work/url")"; }
-check "it counts one problem" prints 'id="verdict"[^>]*><strong class="bad">1 problem' browse --dump-dom
-check "the picture is taken" browse --hide-scrollbars --window-size=1100,900 "--screenshot=${PICTURE:-$work/page.png}"
+check "it counts one problem, and the picture is taken" timeout 60 ./capture.py "$(< "$work/url")" "$work/browser" "${PICTURE:-$work/page.png}"
