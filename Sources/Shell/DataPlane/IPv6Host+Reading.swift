@@ -24,9 +24,12 @@ extension IPv6Host {
         } catch {
             throw "\(error)"
         }
-        // If it cannot be read, no other program filters by it either.
-        filter = (try? HelperProgram.iptables("-S", isV6: true).run()).map {
-            ForwardFilter(listing: $0)
+        let listing = HelperProgram.iptables("-S", isV6: true)
+        do {
+            filter = ForwardFilter(listing: try listing.run())
+        } catch {
+            // If ip6tables does not work, no other program filters by it either.
+            if error.isTimeout { throw listing.complaint(error) }
         }
     }
 }

@@ -17,6 +17,9 @@ package enum Program {
             self.message = message
         }
 
+        /// Whether it was given up, so that its result is unknown.
+        package var isTimeout: Bool { status == -1 && message == Program.timeoutText }
+
         /// Whether the program is not installed.
         package var isMissing: Bool {
             message == SystemError("posix_spawnp", code: ENOENT).description
@@ -24,6 +27,7 @@ package enum Program {
     }
 
     private static let messageBytesMax = 2000
+    private static let timeoutText = "it timed out"
 
     /// Throws: `Failure` unless the program exits with 0 within half a minute.
     package static func run(
@@ -166,7 +170,7 @@ package enum Program {
         var chunk = [UInt8](repeating: 0, count: 65_536)
         while open.contains(where: { $0.fd >= 0 }) {
             let rest = end.milliseconds(since: Clock.now())
-            if rest == 0 { return "it timed out" }
+            if rest == 0 { return timeoutText }
             let ready = unsafe poll(&open, nfds_t(open.count), Int32(clamping: rest))
             if ready < 0, errno != EINTR { return SystemError.last("poll").description }
             if ready <= 0 { continue }

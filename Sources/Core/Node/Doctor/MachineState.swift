@@ -44,6 +44,8 @@ package struct MachineState: Hashable, Sendable, Codable {
     /// What `nft --version` prints; nil if it does not run.
     package var nftables: String?
     package var hasIPRoute = true
+    /// The tools that are installed, but have not answered in time; nil from an older node.
+    package var slowTools: [String]?
     package var engineProblem: String?
     /// What to do about it; nil if the problem says that itself.
     package var engineFix: String?
@@ -155,6 +157,14 @@ package struct MachineState: Hashable, Sendable, Codable {
                     "its container engine",
                     why: "it is slow to answer; try again in 15 s"
                 )
+            )
+        }
+        all += (slowTools ?? []).map {
+            SkippedCheck(
+                node,
+                .tools,
+                "whether \($0) works",
+                why: "it is slow to answer; try again"
             )
         }
         all += (unreadServices ?? []).map {

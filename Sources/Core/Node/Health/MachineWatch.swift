@@ -9,7 +9,7 @@ package struct MachineWatch: Sendable {
 
     /// What is listed.
     package private(set) var problems: [Problem] = []
-    /// What has failed once; a lost datagram or a slow tool is no problem yet.
+    /// What has failed once; a lost datagram or a tool that is being upgraded is no problem yet.
     private var suspects: [Problem] = []
     private var due: Moment?
     private var neededUntil = Moment.zero

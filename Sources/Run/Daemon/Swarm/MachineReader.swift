@@ -7,6 +7,9 @@ import Node
 
 /// Reads the parts of `MachineState` that come from the kernel and its tools; it blocks.
 enum MachineReader {
+    /// How long each tool may take.
+    private static let seconds = 3
+
     static func read(directories: [String], address: IPAddress?, isRemapped: Bool) -> MachineState {
         var machine = usage(directories: directories)
         machine.kernel = text("/proc/sys/kernel/osrelease").filter { !$0.isNewline }
@@ -34,8 +37,19 @@ enum MachineReader {
 
     static func usage(directories: [String]) -> MachineState {
         var machine = MachineState()
-        machine.nftables = output("nft --version")
-        machine.hasIPRoute = output("ip -Version") != nil
+        var slow: [String] = []
+        func version(of tool: String, _ option: String) -> String? {
+            do throws(Program.Failure) {
+                return try Program.output(of: tool, [option], seconds: seconds)
+            } catch {
+                guard error.isTimeout else { return nil }
+                slow.append(tool)
+                return ""
+            }
+        }
+        machine.nftables = version(of: "nft", "--version")
+        machine.hasIPRoute = version(of: "ip", "-Version") != nil
+        machine.slowTools = slow
         for directory in directories {
             guard let space = try? DiskSpace(of: directory),
                 !machine.disks.contains(where: { $0.limit == space.total })
@@ -105,7 +119,7 @@ enum MachineReader {
             of: words[0],
             Array(words.dropFirst()),
             outputBytesMax: 16 << 20,
-            seconds: 3
+            seconds: seconds
         )
     }
 }

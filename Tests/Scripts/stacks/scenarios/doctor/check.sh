@@ -231,7 +231,13 @@ fault "the engine is named, and not the version of Waggle" node2:engine
 repair
 kill_daemon 2
 fault "a daemon does not run" node2:node
-repair
+mkdir "$work/tools"
+PATH=$work/tools:$PATH repair
+# shellcheck disable=SC2016
+printf '#!/bin/sh\n[ "$1" != -Version ] || exec sleep 10\nexec %s "$@"\n' "$(command -v ip)" > "$work/tools/ip"
+chmod +x "$work/tools/ip"
+check "a slow tool is not called missing" prints 'whether ip works' finds 2
+rm "$work/tools/ip"
 
 ip link set port2 down
 start=$EPOCHREALTIME
