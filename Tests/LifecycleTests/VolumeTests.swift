@@ -65,6 +65,30 @@ struct VolumeTests {
         )
     }
 
+    @Test("a node that joins again during an interrupted move keeps its database")
+    func rejoin() throws {
+        let (world, slot) = (world(1), ServiceSlot(service: "db", slot: 1))
+        world.begin()
+        world.checks.isQuiet = true
+        let source = try #require(world.machines.lastIndex { $0.users(of: "data").isEmpty })
+        world.move(slot, to: source)
+        world.advance(milliseconds: 30_000)
+        let former = world.machines[source].node
+        world.submit([
+            .changeVolumes(
+                VolumeChange(.begin, slot, node: try #require(world.machines[0].node), id: 7)
+            )
+        ])
+        world.advance(milliseconds: 500)
+        world.strike(.remove, source, for: 1_000)
+        world.advance(milliseconds: 12_000)
+        #expect(world.state.move(7) != nil)
+        #expect(![nil, former].contains(world.machines[source].node))
+        world.advance(milliseconds: 15_000)
+        world.expectSound()
+        #expect(world.machines[source].users(of: "data").contains { $0.serviceSlot == slot })
+    }
+
     @Test("after a restore, the marks lead the database to the copy that a later move has made")
     func restore() throws {
         let world = world(1, hasOperators: true)

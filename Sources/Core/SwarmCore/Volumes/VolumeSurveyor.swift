@@ -70,6 +70,8 @@ package struct VolumeSurveyor: Engine, Sendable {
         /// The time of the last occasion that it has answered, or has failed to.
         var answered = Timestamp.zero
         var isSilent = false
+        /// Whether a part of its last answer has to wait for the end of a move.
+        var isDeferred = false
         var due = Moment.zero
     }
 
@@ -193,8 +195,13 @@ package struct VolumeSurveyor: Engine, Sendable {
         }
         let asked = Dictionary(survey.claims.map { ($0.name, $0) }) { $1 }
         var (change, trial) = (VolumeChange(.report, node: node), state)
+        reporters[node]?.isDeferred = false
         for name in Set(found.keys).union(asked.keys).sorted()
         where change.reports.count < Self.reportsMax {
+            if isMoving(name, onFormerIDOf: node) {
+                reporters[node]?.isDeferred = true
+                continue
+            }
             let report = VolumeReport(name, asked: asked[name], found: found[name])
             trial.changes = []
             trial.take(report, from: node, Stamp(version: state.applied, time: .zero))
@@ -208,12 +215,21 @@ package struct VolumeSurveyor: Engine, Sendable {
         }
     }
 
+    /// During a move, the volume of a node that has joined again would count as another copy for good.
+    private func isMoving(_ name: String, onFormerIDOf node: NodeID) -> Bool {
+        !state.volumes.common.moves.isEmpty
+            && state.formerIDs(of: node, with: name).contains {
+                state.volumes.move(of: name, on: $0) != nil
+            }
+    }
+
     private mutating func finish(_ node: NodeID, isComplete: Bool, at now: Moment) {
         guard var reporter = reporters.removeValue(forKey: node),
             state.find(node)?.value.reportsVolumes == true
         else { return }
         let isUrgent =
-            !isComplete || reporter.isSilent || !reporter.occasion.waiting.isEmpty
+            !isComplete || reporter.isSilent || reporter.isDeferred
+            || !reporter.occasion.waiting.isEmpty
             || reporter.occasion.unmarked.contains { $0.stage != .planned }
         reporter.due = now.advanced(
             milliseconds: isUrgent ? Self.retryMilliseconds : Self.restMilliseconds
