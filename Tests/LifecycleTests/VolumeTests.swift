@@ -35,8 +35,9 @@ struct VolumeTests {
         ]
     )
     func stories(story: DataStory, expected: [String]) {
-        // Not every seed attempts a second writer.
-        let worlds = Seeds.of(1...12, atLeast: story == .renames ? 12 : 1).map { (seed: UInt64) in
+        // Not every seed attempts a second writer, or has a report just before an assignment.
+        let worlds = Seeds.of(1...12, atLeast: [.renames: 12, .absences: 4][story] ?? 1).map {
+            (seed: UInt64) in
             var plan = world(seed).plan
             (plan.story, plan.faultMilliseconds) = (story, 25_000)
             return SwarmWorld(plan)

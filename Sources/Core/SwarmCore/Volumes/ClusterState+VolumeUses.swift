@@ -3,6 +3,20 @@ extension ClusterState {
     /// The uses that are kept beyond the number of tasks, for services that were removed.
     private static let unusedMax = 10_000
 
+    /// Whether a slot's first use of a pinned volume would begin away from its data.
+    ///
+    /// A report can show that data after the scheduler has chosen the node.
+    func missesPinnedData(_ task: SwarmTask, on node: NodeID) -> Bool {
+        guard rulesVersion >= .stops, task.node == nil, let user = volumeUser(of: task) else {
+            return false
+        }
+        return user.mounts(inSlot: task.slot).contains { mount in
+            guard volumes.use(of: mount.name, by: task.serviceSlot) == nil else { return false }
+            let found = places(of: mount, inSlot: task.slot, nil, user)
+            return !found.contains(node) && found.contains { isPinned(mount, on: $0) }
+        }
+    }
+
     /// Notes which data a task on a node means, and returns what that node has to check.
     @discardableResult
     mutating func bind(_ task: SwarmTask, to node: NodeID, _ stamp: Stamp) -> [VolumeClaim] {

@@ -98,6 +98,9 @@ extension ClusterState {
             throw .stale("task \(id) belongs to node \(set) alone")
         }
         let hasVolumes = rulesVersion >= .volumes && old.value.template.value.hasMounts
+        if hasVolumes, missesPinnedData(old.value, on: node) {
+            throw .stale("the data of task \(id) is on another node")
+        }
         let claims = hasVolumes ? bind(old.value, to: node, stamp) : []
         let isChecked = hasVolumes && nodes[node]?.value.level ?? .first >= .marks
         let new = old.changed { task in
