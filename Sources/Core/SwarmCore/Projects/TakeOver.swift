@@ -32,10 +32,12 @@ package struct TakeOver: Hashable, Sendable, Codable {
         guard let new = written.first?.spec.annotations,
             let target = new.projectNode.flatMap(state.node)
         else { return nil }
-        let owners =
-            written.compactMap { state.service($0.id)?.spec.annotations }
+        let specs =
+            written.compactMap { state.service($0.id)?.spec }
             + (written.contains { state.service($0.id) != nil }
-                ? [] : state.services(inStack: new.stack).map(\.value.spec.annotations))
+                ? [] : state.services(inStack: new.stack).map(\.value.spec))
+        // After an interrupted take-over, only the tied services name the node with the data.
+        let owners = (specs.filter { $0.tiedNode != nil } + specs).map(\.annotations)
         guard
             let old = owners.first(where: {
                 $0.isProject
