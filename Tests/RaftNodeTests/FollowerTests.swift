@@ -73,8 +73,10 @@ struct FollowerTests {
             }
             let old = try #require(leader.status.leader)
             group.stop(old)
-            // Another one leads already: the others did not wait for a timeout.
-            #expect(group.nodes.values.contains { $0.status.role == .leader })
+            // It has heard its successor before it stopped, so nobody waited for a timeout. The
+            // successor publishes its own status only after it has sent that message.
+            let successor = try #require(leader.status.leader)
+            #expect(successor != old)
             for answer in answers { _ = try #require(answer.wait()).get() }
             let next = try #require(group.leader())
             #expect(try group.read(at: next).get().values.count == 300)
