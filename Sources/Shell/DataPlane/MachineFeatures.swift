@@ -23,8 +23,21 @@ package enum MachineFeatures {
     ///
     /// `resolver` loads the rules of a resolver in the calling thread's namespace.
     ///
-    /// Throws: if the trial itself is not possible, as without root or without `nft`.
+    /// Throws: if the trial itself is not possible, as without root or without `nft`, or is too slow.
     package static func missing(
+        isRemapped: Bool,
+        resolver: @escaping @Sendable () -> Complaint?
+    ) throws -> Missing? {
+        let start = Clock.now()
+        let result = Result { try firstMissing(isRemapped: isRemapped, resolver: resolver) }
+        // A program may have timed out, which says nothing about the kernel.
+        if Clock.now().milliseconds(since: start) >= Program.defaultSeconds * 1000 {
+            throw Complaint("it timed out", fix: "try again when the machine is less busy")
+        }
+        return try result.get()
+    }
+
+    private static func firstMissing(
         isRemapped: Bool,
         resolver: @escaping @Sendable () -> Complaint?
     ) throws -> Missing? {

@@ -26,6 +26,9 @@ package enum Program {
         }
     }
 
+    /// How long a program may run unless its caller gives another limit.
+    package static let defaultSeconds = 30
+
     private static let messageBytesMax = 2000
     private static let timeoutText = "it timed out"
 
@@ -47,7 +50,7 @@ package enum Program {
         _ arguments: [String],
         input: String = "",
         outputBytesMax: Int = 1 << 16,
-        seconds: Int = 30
+        seconds: Int = defaultSeconds
     ) throws(Failure) -> String {
         try outputs(
             of: program,

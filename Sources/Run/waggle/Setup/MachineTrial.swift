@@ -23,6 +23,8 @@ struct MachineTrial: AsyncParsableCommand {
             return try MachineFeatures.missing(isRemapped: isRemapped).map {
                 .loss("kernel", "\($0.complaint)")
             }
+        } catch let complaint as Complaint {
+            return .note("the kernel was not tried: \(complaint)")
         } catch {
             return .note(
                 "the kernel was not tried: \(error); that needs root, nft and network namespaces"

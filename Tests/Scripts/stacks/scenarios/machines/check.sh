@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Machines that are not like the others: settings of dockerd, an old nft, and a missing feature.
-declare root work
+declare root waggle work
 declare -a daemons
 
 timeout 20m python3 "$root/fixtures/demo/upstream.py" "$work/upstream" 192.0.2.254 53 &
@@ -11,6 +11,14 @@ create() { check "$1 is created" docker service create -d --no-resolve-image --s
 serve=(box:1 busybox httpd -f -h /etc)
 # How many different tasks answer a command: answered_by COUNT COMMAND...
 answered_by() { [ "$(for _ in $(seq 30); do "${@:2}"; done | sort -u | wc -l)" -eq "$1" ]; }
+
+# This trial waits for its timeouts while the scenario goes on.
+mkdir "$work/slow"
+# shellcheck disable=SC2016
+printf '#!/bin/sh\n[ "$1" != -f ] || exec sleep 40\n' > "$work/slow/nft"
+chmod +x "$work/slow/nft"
+PATH=$work/slow:$PATH "$waggle" trial &> "$work/trial" &
+trial=$!
 
 docker network create -d overlay --attachable shop > /dev/null
 create web --network shop --replicas 2 -p 8080:80 -p mode=host,published=8081,target=80 "${serve[@]}"
@@ -72,3 +80,6 @@ eventually "the others go elsewhere" prints '^node1 Running.* node1 Running' sta
 eventually "a task that has to run there says why it waits" prints 'Pending.*no numbers here' state stuck
 rm "$work/refuse"
 eventually "and starts once the node has the feature" prints '^node2 Running' state stuck
+
+wait "$trial" || true
+check "a slow nft is not taken for a missing module" prints 'the kernel was not tried: it timed out' cat "$work/trial"
