@@ -144,4 +144,20 @@ struct SwarmEncryptionTests {
             #expect(await node.shows("web", "it cannot encrypt: install wireguard-tools"))
         }
     }
+
+    @Test("a node whose wg is slow does not advise to install it")
+    func slowTools() async throws {
+        let folder = try Folder()
+        defer { folder.remove() }
+        let tool = "\(folder.path)/wg"
+        try "#!/bin/sh\nexec sleep 40\n".write(toFile: tool, atomically: true, encoding: .utf8)
+        try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: tool)
+        try await SwarmSession.run(environment: ["PATH": "\(folder.path):\(Tool.searchPath)"]) {
+            node in
+            try await node.done("swarm init --advertise-addr 127.0.0.1")
+            try await node.done("network create -d overlay --opt encrypted secret")
+            try await node.create("web", words("--network secret"), SwarmSession.server)
+            #expect(await node.shows("web", "it cannot encrypt: wg --version: it timed out"))
+        }
+    }
 }

@@ -7,13 +7,14 @@ package import Overlay
 enum WireGuard {
     /// Why the node cannot encrypt, with what to do; nil if it can.
     static func problem() -> Complaint? {
-        guard succeeds("wg --version") else { return "install wireguard-tools" }
+        if let problem = problem(running: "wg --version", "install wireguard-tools") {
+            return problem
+        }
         // AppArmor may take all capabilities from the children of the program `unshare`.
         let probe = try? NetworkNamespace.insideNew { succeeds("ip link add wg0 type wireguard") }
         if probe == true { return nil }
-        guard succeeds("wireguard-go --version") else {
-            return "the kernel has no module wireguard; install wireguard-go"
-        }
+        let advice: Complaint = "the kernel has no module wireguard; install wireguard-go"
+        if let problem = problem(running: "wireguard-go --version", advice) { return problem }
         return FileManager.default.fileExists(atPath: "/dev/net/tun")
             ? nil : "wireguard-go needs /dev/net/tun"
     }
@@ -59,6 +60,17 @@ enum WireGuard {
                 """
         }
         return program
+    }
+
+    /// Returns `advice` if the program fails. One that is only slow needs no installation.
+    private static func problem(running line: String, _ advice: Complaint) -> Complaint? {
+        let program = HelperProgram(line)
+        do {
+            try program.run()
+            return nil
+        } catch {
+            return error.isTimeout ? program.complaint(error) : advice
+        }
     }
 
     private static func succeeds(_ line: String) -> Bool { (try? HelperProgram(line).run()) != nil }

@@ -135,6 +135,16 @@ struct Compose: Sendable {
         }
     }
 
+    /// Whether the client lacks the plugin. A plugin that is slow to answer is there.
+    private static var isMissing: Bool {
+        do {
+            _ = try Program.output(of: "docker", ["compose", "version"])
+            return false
+        } catch {
+            return !error.isTimeout
+        }
+    }
+
     private func ask(_ words: [String], _ input: String, warns: Bool = false) throws -> String {
         do {
             let (output, errors) = try Program.outputs(
@@ -147,7 +157,7 @@ struct Compose: Sendable {
             if warns { StandardStream.error.write(errors) }
             return output
         } catch {
-            if (try? Program.output(of: "docker", ["compose", "version"])) == nil {
+            if Self.isMissing {
                 throw CommandFailure(
                     .failed,
                     what: "",
