@@ -101,12 +101,12 @@ struct NodeExaminer: Sendable {
         return Session(ready: ready) { order in
             async let machine = machine()
             var (examination, standing) = (Examination(), ProbeStanding())
-            standing.obstacle = await obstacle(at: order.own, wasReady)
+            standing.obstacle = await obstacle(at: order.own, wasReady) ?? probes.obstacle
             examination.peers = await probes.run(order)
             let own = examination.peers.removeValue(forKey: order.number)
             if own?.publishedPort == .open { standing.publishedPort = ready.publishedPort }
             if standing.obstacle == nil {
-                standing.obstacle = await obstacle(at: order.own, readyMember)
+                standing.obstacle = await obstacle(at: order.own, readyMember) ?? probes.obstacle
             }
             if let port, port === swarm.manager?.port,
                 let wanted = order.own?.managerAddress.flatMap({ SocketEndpoint($0) })

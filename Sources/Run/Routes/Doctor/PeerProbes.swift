@@ -39,6 +39,26 @@ struct PeerProbes: Sendable {
         }
     }
 
+    /// Why this node cannot send its probes now; nil if it can.
+    ///
+    /// An interface lists a new IPv6 address at once, but cannot use it until the kernel has found
+    /// no duplicate.
+    var obstacle: String? {
+        guard let tunnelSource else { return nil }
+        do {
+            let endpoint = SocketEndpoint(address: tunnelSource, port: 0)
+            _ = try Sockets.datagram(boundTo: endpoint, shared: false)
+            return nil
+        } catch {
+            return "it cannot send from its address \(tunnelSource) now (\(error))"
+        }
+    }
+
+    /// The address from which tunnels send, if an interface has it; a firewall may admit no other.
+    private var tunnelSource: IPAddress? {
+        tables.tunnel?.mtu == nil ? nil : tables.tunnel?.address
+    }
+
     /// The results by the nodes' numbers; this node's own has only its published port.
     func run(_ order: NodeExaminer.Order) async -> [Int: PeerResult] {
         if order.peers.isEmpty { return [:] }
@@ -94,10 +114,7 @@ struct PeerProbes: Sendable {
                         Self.mark(order.number)
                     )
                 }
-                // A firewall may admit only the addresses that tunnels use.
-                let source =
-                    port == SwarmGossip.port || tables.tunnel?.mtu == nil
-                    ? nil : tables.tunnel?.address
+                let source = port == SwarmGossip.port ? nil : tunnelSource
                 group.addTask { _ = await Self.run(probes, from: source) }
             }
         }

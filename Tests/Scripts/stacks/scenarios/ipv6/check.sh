@@ -24,7 +24,10 @@ join=(on 2 swarm join --token "$(docker swarm join-token -q manager)" '[2001:db8
 eventually "its manager has described itself" prints NanoCPUs docker node inspect self
 check "a data path of IPv4 is refused" refuses 'run over IPv6' "${join[@]}" --data-path-addr 192.0.2.2
 at 2 ip -4 address flush dev eth0
-check "node2 joins" "${join[@]}"
+# Since it is deprecated, the kernel does not choose it for other packets.
+data_address=(2001:db8::22/64 dev eth0 preferred_lft 0)
+at 2 ip address add "${data_address[@]}" nodad
+check "node2 joins" "${join[@]}" --data-path-addr 2001:db8::22
 
 docker network create -d overlay --opt encrypted secret > /dev/null
 docker network create -d overlay --internal closed > /dev/null
@@ -50,6 +53,16 @@ at 2 nft 'table ip6 block { chain in { type filter hook input priority 0; udp dp
 check "it finds a closed port" refuses '4789' waggle_on 1 doctor
 check "and that of WireGuard" grep 4788 <(waggle_on 1 doctor 2>&1)
 at 2 nft delete table ip6 block
+# The search for a duplicate now takes ten minutes.
+at 2 sysctl -qw net.ipv6.conf.eth0.dad_transmits=600
+at 2 ip address delete "${data_address[@]}"
+at 2 ip address add "${data_address[@]}"
+waggle_on 1 doctor &> "$work/tentative" || true
+check "an address that is not usable yet is no closed port" not grep 'gets no packets' "$work/tentative"
+check "the doctor names that address" grep 'cannot send from its address 2001:db8::22' "$work/tentative"
+at 2 ip address delete "${data_address[@]}"
+at 2 ip address add "${data_address[@]}" nodad
+eventually "the overlay works again" fetch web1 web2.plain
 
 far='[2001:db8:99::1]'
 for task in web1 web2; do check "$task reaches a host by IPv6" fetch "$task" "$far"; done
