@@ -20,13 +20,16 @@ struct ProjectTaskTests {
         arguments: Seeds.of(1...100 as ClosedRange<UInt64>, atLeast: 8)
     )
     func unhealthy(seed: UInt64) throws {
-        var world = WorkWorld(seed: seed, faults: .many)
+        // Four faults in a row would fail the start, before the task could turn unhealthy.
+        var world = WorkWorld(seed: seed, faults: .none)
         var (task, early) = (task(), EarlyStart())
         early.restartsMax = UInt32(seed % 3)
         task.restarts = UInt32(seed % 2)
         world.feed(.earlyStarts([try #require(task.service): early]))
         world.add(task)
         world.run(milliseconds: 600_000)
+        try #require(world.tasks[task.id]?.observed == .running)
+        world.faults = .many
         world.setHealth(task.id, .unhealthy(output: "no db"))
         world.run(milliseconds: 600_000)
         let isKept = task.restarts >= early.restartsMax
