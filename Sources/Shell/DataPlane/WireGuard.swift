@@ -62,7 +62,7 @@ enum WireGuard {
         return program
     }
 
-    /// Returns `advice` if the program fails. One that is only slow needs no installation.
+    /// Returns `advice` if the program fails, unless it has only timed out.
     private static func problem(running line: String, _ advice: Complaint) -> Complaint? {
         let program = HelperProgram(line)
         do {

@@ -135,7 +135,7 @@ struct Compose: Sendable {
         }
     }
 
-    /// Whether the client lacks the plugin. A plugin that is slow to answer is there.
+    /// Whether the client lacks the plugin; one that is only slow to answer is installed.
     private static var isMissing: Bool {
         do {
             _ = try Program.output(of: "docker", ["compose", "version"])
