@@ -361,6 +361,19 @@ final class ShortfallTests {
         )
     }
 
+    @Test("a job is not listed while its node is drained or paused for less than a minute")
+    func briefDrain() throws {
+        let home = try cluster.nodes(try cluster.makeDatabase(label: "pinned"))[0]
+        try run(try makeBackup())
+        try expectNone(for: 70)
+        try cluster.update(home) { $0.availability = .pause }
+        try expectNone(for: 30)
+        try cluster.update(home) { $0.availability = .active }
+        try expectNone(for: 70)
+        try cluster.update(home) { $0.availability = .drain }
+        try expectNone(for: 50)
+    }
+
     @Test("a node's problems leave the version alone that an update of it checks")
     func version() throws {
         let node = try #require(cluster.state.allNodes.first { $0.description != nil })

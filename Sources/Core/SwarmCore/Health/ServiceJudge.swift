@@ -144,8 +144,10 @@ struct ServiceJudge {
         var closest: (node: Node, lacks: [String])?
         for node in allowed {
             let lacks = state.lacks(of: node.id, for: slot)
-            guard !lacks.isEmpty, isLong(since: max(node.stateSince, node.awaySince ?? .zero))
-            else { return [] }
+            // The time of a drain or pause is not stored, but it is no later than the last change.
+            let changed = node.spec.availability == .active ? .zero : node.meta.updatedAt
+            let since = max(node.stateSince, node.awaySince ?? .zero, changed)
+            guard !lacks.isEmpty, isLong(since: since) else { return [] }
             if lacks.count < closest?.lacks.count ?? .max { closest = (node, lacks) }
         }
         guard let closest else { return [] }
