@@ -22,9 +22,8 @@ final class HeldPorts: Sendable {
     /// Runs in the node's namespace.
     func hold(_ tables: OverlayTables) {
         state.withLock { state in
-            let hasPorts =
-                !tables.ports.isEmpty || tables.containers.contains { !$0.hostPorts.isEmpty }
-            let own = hasPorts ? Self.ownAddresses : []
+            // Reading them takes milliseconds with many containers, and most ports need none.
+            lazy var own = Self.ownAddresses
             var wanted: [NodePort: Set<IPv4Address>] = [:]
             func want(_ port: NodePort, within limit: [CIDR]?) {
                 let all =
@@ -79,12 +78,15 @@ final class HeldPorts: Sendable {
     }
 
     /// The node's addresses that each list of blocks has, or 0.0.0.0 for all.
-    private static func addresses(_ own: [IPv4Address], in lists: [[CIDR]]) -> [IPv4Address] {
+    private static func addresses(
+        _ own: @autoclosure () -> [IPv4Address],
+        in lists: [[CIDR]]
+    ) -> [IPv4Address] {
         let limits = lists.filter {
             !$0.contains { $0.network == .v4(anyAddress) && $0.prefixBits == 0 }
         }
         if limits.isEmpty { return [anyAddress] }
-        return own.filter { address in
+        return own().filter { address in
             limits.allSatisfy { $0.contains { $0.contains(.v4(address)) } }
         }
     }
