@@ -145,19 +145,29 @@ struct SwarmEncryptionTests {
         }
     }
 
-    @Test("a node whose wg is slow does not advise to install it")
-    func slowTools() async throws {
+    @Test(
+        "a node whose programs are slow does not advise to install one",
+        arguments: ["wg --version", "ip link add wg0 type wireguard"]
+    )
+    func slowTools(slow: String) async throws {
         let folder = try Folder()
         defer { folder.remove() }
-        let tool = "\(folder.path)/wg"
-        try "#!/bin/sh\nexec sleep 40\n".write(toFile: tool, atomically: true, encoding: .utf8)
-        try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: tool)
+        let script = """
+            #!/bin/sh
+            name=${0##*/}
+            [ "$name $*" != "\(slow)" ] || exec sleep 40
+            [ "$name" != wireguard-go ] && PATH=${PATH#*:} exec "$name" "$@"
+            """
+        for tool in ["wg", "ip", "wireguard-go"].map({ "\(folder.path)/\($0)" }) {
+            try script.write(toFile: tool, atomically: true, encoding: .utf8)
+            try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: tool)
+        }
         try await SwarmSession.run(environment: ["PATH": "\(folder.path):\(Tool.searchPath)"]) {
             node in
             try await node.done("swarm init --advertise-addr 127.0.0.1")
             try await node.done("network create -d overlay --opt encrypted secret")
             try await node.create("web", words("--network secret"), SwarmSession.server)
-            #expect(await node.shows("web", "it cannot encrypt: wg --version: it timed out"))
+            #expect(await node.shows("web", "it cannot encrypt: \(slow): it timed out"))
         }
     }
 }

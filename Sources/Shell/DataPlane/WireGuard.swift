@@ -10,10 +10,15 @@ enum WireGuard {
         if let problem = problem(running: "wg --version", "install wireguard-tools") {
             return problem
         }
-        // AppArmor may take all capabilities from the children of the program `unshare`.
-        let probe = try? NetworkNamespace.insideNew { succeeds("ip link add wg0 type wireguard") }
-        if probe == true { return nil }
-        let advice: Complaint = "the kernel has no module wireguard; install wireguard-go"
+        let noModule: Complaint = "the kernel has no module wireguard; install wireguard-go"
+        let probe: Complaint?
+        do {
+            // AppArmor may take all capabilities from the children of the program `unshare`.
+            probe = try NetworkNamespace.insideNew {
+                problem(running: "ip link add wg0 type wireguard", noModule)
+            }
+        } catch { probe = "\(error)" }
+        guard let advice = probe else { return nil }
         if let problem = problem(running: "wireguard-go --version", advice) { return problem }
         return FileManager.default.fileExists(atPath: "/dev/net/tun")
             ? nil : "wireguard-go needs /dev/net/tun"
