@@ -157,6 +157,14 @@ struct Compose: Sendable {
             if warns { StandardStream.error.write(errors) }
             return output
         } catch {
+            if error.isTimeout {
+                throw CommandFailure(
+                    .failed,
+                    what: "",
+                    why: "'docker compose' has not answered for 10 minutes",
+                    advice: "check that 'docker compose config' ends, then try again"
+                )
+            }
             if Self.isMissing {
                 throw CommandFailure(
                     .failed,
