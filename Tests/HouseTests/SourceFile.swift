@@ -57,7 +57,7 @@ struct SourceFile {
 
     /// The text of a token; empty outside the file.
     func text(_ index: Int) -> String {
-        tokens.indices.contains(index) ? tokens[index].text : ""
+        index >= 0 && index < tokens.count ? tokens[index].text : ""
     }
 
     func violation(at line: Int, _ what: String) -> Violation {

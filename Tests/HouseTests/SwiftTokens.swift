@@ -122,7 +122,8 @@ struct SwiftTokens {
     }
 
     private mutating func advance(_ count: Int = 1) {
-        for _ in 0..<count where at < bytes.count {
+        let end = min(at + count, bytes.count)
+        while at < end {
             if bytes[at] == UInt8(ascii: "\n") { line += 1 }
             at += 1
         }

@@ -28,9 +28,9 @@ enum WordCheck {
     /// Declarations that the compiler cannot verify; they are only allowed in System and need a
     /// `// Proof:` comment.
     static func unproven(in sources: [String: String]) -> [Violation] {
-        SourceFile.swift(in: sources).flatMap { file in
+        SourceFile.swift(in: sources).filter { $0.room != nil }.flatMap { file in
             file.tokens.indices.compactMap { index -> Violation? in
-                guard file.room != nil, let promise = promise(file, index) else { return nil }
+                guard let promise = promise(file, index) else { return nil }
                 let line = file.tokens[index].line
                 if file.room != "System" {
                     return file.violation(at: line, "\(promise) stands only in System")
