@@ -3,6 +3,8 @@ import Testing
 
 @Suite("House rules: documents match the repository")
 struct DocumentTests {
+    private static let words = DocumentCheck.knownWords(in: Repository.sources)
+
     @Test("the top level contains only permitted entries")
     func topLevel() {
         #expect(Set(Repository.topLevel).subtracting(DocumentCheck.topLevel) == [])
@@ -19,7 +21,7 @@ struct DocumentTests {
             in: text,
             at: path,
             paths: Repository.paths,
-            sources: Repository.sources
+            words: Self.words
         )
         #expect(strangers == [])
     }
@@ -91,7 +93,7 @@ struct DocumentTests {
             in: "# x\n\(line)\n",
             at: "a.md",
             paths: Self.paths,
-            sources: Self.sources
+            words: DocumentCheck.knownWords(in: Self.sources)
         )
         #expect(found.map(\.line) == [2])
     }
@@ -110,7 +112,7 @@ struct DocumentTests {
             in: line,
             at: "a.md",
             paths: Self.paths,
-            sources: Self.sources
+            words: DocumentCheck.knownWords(in: Self.sources)
         )
         #expect(found == [])
     }

@@ -3,7 +3,7 @@ import Synchronization
 /// One file for the checks: its path, text and tokens.
 struct SourceFile {
     let path: String
-    let lines: [Substring]
+    private let source: String
     let tokens: [Token]
 
     /// Many checks read the whole repository, and splitting it takes seconds.
@@ -26,7 +26,7 @@ struct SourceFile {
 
     init(path: String, text: String) {
         self.path = path
-        lines = text.split(separator: "\n", omittingEmptySubsequences: false)
+        source = text
         tokens = path.hasSuffix(".swift") ? SwiftTokens.of(text) : []
     }
 
@@ -67,6 +67,7 @@ struct SourceFile {
     /// Whether a comment `// WORD: reason` is on the line, in the comments and attributes directly
     /// above it, or in the comments directly below.
     func hasReason(_ word: String, at line: Int) -> Bool {
+        let lines = source.split(separator: "\n", omittingEmptySubsequences: false)
         let above = lines[..<max(0, line - 1)].reversed().prefix { text in
             let code = text.drop { $0 == " " }
             return code.hasPrefix("//") || code.hasPrefix("@")

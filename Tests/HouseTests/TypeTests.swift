@@ -34,9 +34,10 @@ struct TypeTests {
 
     @Test("no type has more than 1,000 lines or 15 stored fields, except for the listed ones")
     func sources() {
-        #expect(TypeCheck.sizes(in: Repository.sources).count > 1_000)
+        let sizes = TypeCheck.sizes(in: Repository.sources)
+        #expect(sizes.count > 1_000)
         let exceptions = Self.exceptions.values.reduce(into: Set()) { $0.formUnion($1) }
-        #expect(TypeCheck.tooLarge(in: Repository.sources, exceptions: exceptions) == [])
+        #expect(TypeCheck.tooLarge(among: sizes, exceptions: exceptions) == [])
     }
 
     @Test("a type's lines include its extensions but not its nested types")
@@ -77,7 +78,7 @@ struct TypeTests {
             "Sources/Core/Base/B+C.swift": "extension B {\(lines)}",
         ]
         func found(_ exceptions: String...) -> [String] {
-            TypeCheck.tooLarge(in: sources, exceptions: Set(exceptions))
+            TypeCheck.tooLarge(among: TypeCheck.sizes(in: sources), exceptions: Set(exceptions))
                 .map { "\($0.path):\($0.line)" }
         }
         #expect(found() == ["Sources/Core/Base/A.swift:2", "Sources/Core/Base/B.swift:1"])

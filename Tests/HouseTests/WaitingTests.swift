@@ -45,7 +45,8 @@ struct WaitingTests {
         where path.hasPrefix("Sources/")
             && !Self.others.contains(where: { path.hasPrefix("Sources/" + $0) })
         {
-            let count = Self.calls.map { text.components(separatedBy: $0).count - 1 }.reduce(0, +)
+            let count = Self.calls.filter { unsafe strstr(text, $0) != nil }
+                .map { text.components(separatedBy: $0).count - 1 }.reduce(0, +)
             if count > 0 {
                 counts[String((path.split(separator: "/").last ?? "").dropLast(6)), default: 0] +=
                     count

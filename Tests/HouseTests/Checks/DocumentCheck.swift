@@ -10,15 +10,14 @@ enum DocumentCheck {
     ///
     /// A word with a slash is a path if it starts with a folder of the top level or of `Sources`.
     /// A single capitalised word that contains a lower-case letter is a type or target, and must
-    /// occur in the sources.
+    /// be one of `words`.
     static func strangers(
         in document: String,
         at path: String,
         paths: Set<String>,
-        sources: [String: String]
+        words: Set<String>
     ) -> [Violation] {
-        let words = knownWords(in: sources)
-        return spans(of: document).compactMap { span, line in
+        spans(of: document).compactMap { span, line in
             let text = span.hasSuffix("/") ? String(span.dropLast()) : span
             if isPath(text, paths: paths) {
                 let exists = paths.contains(text) || paths.contains("Sources/" + text)
@@ -97,9 +96,12 @@ enum DocumentCheck {
             && text.allSatisfy { $0.isLetter || $0.isNumber }
     }
 
-    private static func knownWords(in sources: [String: String]) -> Set<String> {
+    /// The words of the Swift files, and the names of all files and folders.
+    static func knownWords(in sources: [String: String]) -> Set<String> {
         var words: Set<String> = []
-        for file in SourceFile.swift(in: sources) { words.formUnion(file.tokens.map(\.text)) }
+        for file in SourceFile.swift(in: sources) {
+            for token in file.tokens { words.insert(token.text) }
+        }
         for path in sources.keys {
             words.formUnion(path.split(separator: "/").map { String($0) })
         }

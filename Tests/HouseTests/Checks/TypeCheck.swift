@@ -12,10 +12,10 @@ enum TypeCheck {
     ///
     /// Exceptions are names without their target: `Type` or `Outer.Inner`.
     static func tooLarge(
-        in sources: [String: String],
+        among sizes: [String: Size],
         exceptions: Set<String>
     ) -> [Violation] {
-        let sizes = sizes(in: sources).sorted { $0.key < $1.key }
+        let sizes = sizes.sorted { $0.key < $1.key }
         let large = sizes.filter { $0.value.lines > linesMax || $0.value.fields > fieldsMax }
         let unlisted = large.filter { !exceptions.contains(shortName($0.key)) }.map { name, size in
             Violation(
