@@ -2,10 +2,18 @@ import Foundation
 
 /// Parses hexadecimal digits and ignores whitespace.
 func hex(_ text: some StringProtocol) -> [UInt8] {
-    let digits = text.filter { !$0.isWhitespace }.compactMap(\.hexDigitValue)
-    return stride(from: 0, to: digits.count - 1, by: 2).map {
-        UInt8(digits[$0] << 4 | digits[$0 + 1])
+    var bytes: [UInt8] = []
+    var high: UInt8?
+    for byte in String(text).utf8 {
+        guard let value = Character(Unicode.Scalar(byte)).hexDigitValue else { continue }
+        if let first = high {
+            bytes.append(first * 16 + UInt8(value))
+            high = nil
+        } else {
+            high = UInt8(value)
+        }
     }
+    return bytes
 }
 
 func digits(_ bytes: some Sequence<UInt8>) -> String {

@@ -5,8 +5,12 @@ import Testing
 @Suite("Datagrams")
 struct PacketTests {
     private static func compound(_ parts: [[UInt8]]) -> [UInt8] {
-        [7, UInt8(parts.count)]
-            + parts.flatMap { [UInt8($0.count >> 8), UInt8($0.count & 255)] } + parts.joined()
+        var bytes: [UInt8] = [7, UInt8(parts.count)]
+        for part in parts {
+            bytes.append(UInt8(part.count >> 8))
+            bytes.append(UInt8(part.count & 255))
+        }
+        return bytes + parts.joined()
     }
 
     private static func compressed(_ plain: [UInt8], algorithm: UInt8 = 0) -> [UInt8] {

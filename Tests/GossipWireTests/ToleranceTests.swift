@@ -11,7 +11,8 @@ struct ToleranceTests {
 
     /// An ack with these fields.
     private static func ack(_ fields: [(String, [UInt8])]) -> [UInt8] {
-        [2, 0x80 | UInt8(fields.count)] + fields.flatMap { name($0.0) + $0.1 }
+        let head: [UInt8] = [2, 0x80 | UInt8(fields.count)]
+        return head + fields.flatMap { name($0.0) + $0.1 }
     }
 
     private static func read(_ bytes: [UInt8]) throws -> Ack? {

@@ -59,13 +59,13 @@ struct HostTests {
         ]
         let listing = Self.docker + earlier.map { "\n-A DOCKER-USER \($0)" }.joined()
         var view = KernelView(forwardFilter: ForwardFilter(listing: listing))
-        #expect(
-            Self.changes(&view) == [
-                "DOCKER-ISOLATION-STAGE-1 1 -i waggle_gwbridge -m conntrack ! --ctstate RELATED,ESTABLISHED,DNAT -j DOCKER-ISOLATION-STAGE-2",
-                "FORWARD 2 \(Self.jumps[0])", "FORWARD 3 \(Self.jumps[1])",
-                "FORWARD 4 -i waggle_gwbridge -j ACCEPT", "FORWARD 5 -o waggle_gwbridge -j ACCEPT",
-            ] + earlier.reversed().map { "DOCKER-USER without \($0)" }
-        )
+        let added: [String] = [
+            "DOCKER-ISOLATION-STAGE-1 1 -i waggle_gwbridge -m conntrack ! --ctstate RELATED,ESTABLISHED,DNAT -j DOCKER-ISOLATION-STAGE-2",
+            "FORWARD 2 \(Self.jumps[0])", "FORWARD 3 \(Self.jumps[1])",
+            "FORWARD 4 -i waggle_gwbridge -j ACCEPT", "FORWARD 5 -o waggle_gwbridge -j ACCEPT",
+        ]
+        let removed: [String] = earlier.reversed().map { "DOCKER-USER without \($0)" }
+        #expect(Self.changes(&view) == added + removed)
     }
 
     @Test("whatever other programs do to FORWARD, no step accepts before the administrator's rules")
