@@ -85,6 +85,7 @@ final class ShortfallTests {
         try cluster.pass(seconds: 45)
         for _ in 0..<100 {
             try cluster.pass(seconds: 1)
+            let listed = listed
             guard Set(listed.map(\.kind)) == [fault.kind],
                 listed.allSatisfy({ $0.service == "web" })
             else {

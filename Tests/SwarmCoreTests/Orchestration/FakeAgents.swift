@@ -12,31 +12,53 @@ struct FakeAgents {
     /// Slots whose first task of an update fails at its start.
     var failsFirst: Set<UInt64> = []
 
-    /// Moves each task by one step.
-    func reports(on state: ClusterState, at time: Timestamp) -> [Command] {
-        var commands: [Command] = []
-        for node in state.allNodes where !away.contains(node.id) {
-            for task in state.tasks(on: node.id) {
-                guard let next = next(of: task, at: time) else { continue }
-                commands.append(.report(task.id, node.id, TaskStatus(state: next)))
+    /// The live tasks at `version`; most steps change nothing, and listing them is slow.
+    private var live: [LiveTask] = []
+    private var version: Version?
+
+    /// A task, and what its image says.
+    private struct LiveTask {
+        let task: SwarmTask
+        let node: NodeID
+        let since: Timestamp
+        let tag: String
+        let seconds: Int64
+
+        init?(_ task: SwarmTask, on node: NodeID) {
+            guard task.isLive, task.observed >= .assigned, let since = task.times.last?.time else {
+                return nil
             }
+            let image = task.template.value.spec.container?.image ?? ""
+            let words = image.split(separator: ":").last.map { $0.split(separator: "-") } ?? []
+            (self.task, self.node, self.since) = (task, node, since)
+            tag = String(words.first ?? "")
+            seconds = words.count > 1 ? Int64(words[1]) ?? 0 : 0
+        }
+    }
+
+    /// Moves each task by one step.
+    mutating func reports(on state: ClusterState, at time: Timestamp) -> [Command] {
+        if version != state.applied {
+            version = state.applied
+            live = state.allNodes.flatMap { node in
+                state.tasks(on: node.id).compactMap { LiveTask($0, on: node.id) }
+            }
+        }
+        var commands: [Command] = []
+        for each in live where !away.contains(each.node) {
+            guard let next = next(of: each, at: time) else { continue }
+            commands.append(.report(each.task.id, each.node, TaskStatus(state: next)))
         }
         return commands
     }
 
-    private func next(of task: SwarmTask, at time: Timestamp) -> TaskState? {
-        guard task.isLive, task.observed >= .assigned, let since = task.times.last?.time else {
-            return nil
-        }
-        let image = task.template.value.spec.container?.image ?? ""
-        let words = image.split(separator: ":").last.map { $0.split(separator: "-") } ?? []
-        let seconds = words.count > 1 ? Int64(words[1]) ?? 0 : 0
-        let tag = words.first ?? ""
+    private func next(of live: LiveTask, at time: Timestamp) -> TaskState? {
+        let (task, tag, seconds) = (live.task, live.tag, live.seconds)
         if task.desired >= .shutdown {
             return tag != "stubborn" || task.desiredAt.advanced(by: seconds) <= time
                 ? .shutdown : nil
         }
-        let isDue = since.advanced(by: seconds) <= time
+        let isDue = live.since.advanced(by: seconds) <= time
         switch task.observed {
         case .assigned: return .preparing
         case .preparing:
