@@ -61,6 +61,27 @@ struct DocumentTests {
         }
     }
 
+    @Test("the README's figures are those of the page about performance")
+    func figures() throws {
+        let readme = try #require(Repository.text("README.md"))
+        let page = try #require(Repository.text("docs/internals/performance.md"))
+        let section = try #require(readme.components(separatedBy: "\n## Figures\n").last)
+        let rows = section.components(separatedBy: "\n").prefix { $0 != "" }.dropFirst(2)
+        #expect(rows.count > 2)
+        for row in rows { #expect(page.contains(row), "\(row)") }
+    }
+
+    @Test("the manual lists each difference from Docker's DNS that the comparison allows")
+    func allowedDifferences() throws {
+        let script = try #require(Repository.text("Tests/Scripts/stacks/scenarios/names/compare.py"))
+        let page = try #require(Repository.text("docs/reference/compatibility.md"))
+        let table = try #require(script.components(separatedBy: "    rows = {\n").last)
+        let rows = table.components(separatedBy: "\n").prefix { $0 != "    }" }
+            .filter { $0.hasPrefix("        \"") }.map { $0.components(separatedBy: "\"")[1] }
+        #expect(rows.count > 5)
+        for row in rows { #expect(page.contains("| \(row)"), "\(row)") }
+    }
+
     @Test("every decision says what would prove it wrong")
     func decisions() {
         let text = Repository.text("docs/internals/decisions.md") ?? ""

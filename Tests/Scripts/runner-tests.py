@@ -7,6 +7,7 @@ The folders have the test programs that `.ci/run` builds.
 
 import contextlib
 import io
+import json
 import os
 import pathlib
 import re
@@ -85,6 +86,32 @@ class SmallProject(unittest.TestCase):
         self.write("source", "new")
         self.assertEqual([self.ran("proof"), self.ran("proof c", AGAIN="1")], ["abc", "c"])
 
+    def test_only_the_commands_of_a_page_count(self):
+        with (self.root / ".ci/checks.txt").open("a") as rows:
+            rows.write("when Scripts/b\n  reads page.md\n")
+        self.write("page.md", "# Title\nType this:\n\n    waggle deploy\n")
+        self.ran("proof")
+        self.write("page.md", "# Title\nA correction.\n\nRun:\n\n    waggle deploy\n\n| a | 0.65 ms |\n")
+        self.expect_pending("")
+        self.write("page.md", "# Title\nRun:\n\n    waggle deploy --detach\n")
+        self.expect_pending("b")
+
+    def test_another_version_of_a_package_removes_a_pass(self):
+        def resolve(version, revision):
+            pin = {"identity": "swift-nio", "state": {"version": version, "revision": revision}}
+            self.write("Package.resolved", json.dumps({"pins": [pin]}))
+
+        with (self.root / ".ci/checks.txt").open("a") as rows:
+            rows.write("when Scripts/c\n  reads Package.swift\n")
+        self.write("Package.swift", "")
+        resolve("2.1.0", "a")
+        self.ran("proof")
+        self.assertIn("swift-nio 2.1.0", (self.root / ".ci/passed.txt").read_text())
+        resolve("2.1.0", "b")
+        self.expect_pending("")
+        resolve("2.2.0", "b")
+        self.expect_pending("c")
+
     def test_ci_ignores_the_passes(self):
         self.ran("proof a")
         self.assertEqual(self.ran("ci"), "abc")
@@ -141,6 +168,21 @@ class RealTable(unittest.TestCase):
         self.assertEqual(self.readers("Tests/Scripts/stacks/scenarios/doctor/check.sh"), {"stack/doctor"})
         self.assertEqual(self.readers("Tests/Scripts/machine/scenarios/volumes.sh"), {"guest/volumes"})
         self.assertEqual(self.readers(".ci/passed.txt"), set())
+
+    def test_an_edit_repeats_only_the_checks_that_read_the_file(self):
+        for path in ("docs/internals/performance.md", "fixtures/state/UPGRADES.md", "Tests/Scripts/healing/growth.py"):
+            self.assertEqual(self.readers(path), set(), path)
+        self.assertEqual(self.readers("Tests/Scripts/healing/ledger.py"), {"churn", "flows"})
+        self.assertEqual(self.readers("fixtures/raft/frames.txt"), {"all/RaftWire", "mutations/raft"})
+        self.assertLessEqual(self.readers("Package.resolved"), self.readers(".ci/runner/results.py"))
+        self.assertLess({"all/Raft", "churn", "guest/volumes"}, self.readers("Package.resolved"))
+
+    def test_each_fixture_that_a_suite_names_is_an_input(self):
+        for check in (check for check in TABLE.values() if check.suite and "proof" in check.levels):
+            inputs = passes.inputs(check, TABLE)
+            code = "".join(file.read_text() for file in ROOT.glob(f"Tests/{check.suite}Tests/**/*.swift"))
+            for path in re.findall(r'"[./]*(fixtures/[\w./-]+)"', code):
+                self.assertTrue(any(name.startswith(path) for name in inputs), f"{check.name} reads {path}")
 
     def test_a_source_is_an_input_of_all_that_link_it(self):
         readers = self.readers("Sources/Wire/DockerWire/Task+JSON.swift")

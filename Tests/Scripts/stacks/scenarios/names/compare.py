@@ -8,7 +8,6 @@ import collections
 import concurrent.futures
 import ctypes
 import json
-import pathlib
 import random
 import socket
 import subprocess
@@ -38,7 +37,6 @@ RECORDS = {
     "ANY": "t{}",
 }
 WORDS = "net org com app dev internal local corp example www db mail".split()
-MANUAL = pathlib.Path(__file__).resolve().parents[5] / "docs/reference/compatibility.md"
 seed = int(sys.argv[1])
 dice = random.Random(seed)
 forwarded = set()
@@ -175,7 +173,7 @@ def difference(asker, name, kind, theirs, ours):
         and ours[:2] == (0, [])
         and (name.removeprefix("tasks.") in local or labels[-1] == "localhost"),
     }
-    return next((row for row, fits in rows.items() if fits and f"| {row}" in MANUAL.read_text()), None)
+    return next((row for row, fits in rows.items() if fits), None)
 
 
 def questions():

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The README's first example works as it is printed, and its figures are those of performance.md.
+# The README's first example works as it is printed.
 declare root waggle work
 cd "$work" || exit
 # shellcheck source=../../transcript.sh
@@ -20,7 +20,3 @@ shown=$(tr -s ' \n' ' ' < "$work/output")
 while read -r query && read -r answer; do
     check "it shows $query" grep -F "$query $answer " <<< "$shown"
 done < <(sed -n '/^    \$ dig/,/^$/p' "$root/README.md")
-
-mapfile -t figures < <(sed -n '/^## Figures/,/^$/p' "$root/README.md" | tail -n +4 | grep .)
-check "the README has figures" test "${#figures[@]}" -gt 2
-for row in "${figures[@]}"; do check "$row" grep -F "$row" "$root/docs/internals/performance.md"; done
