@@ -73,7 +73,9 @@ struct DocumentTests {
 
     @Test("the manual lists each difference from Docker's DNS that the comparison allows")
     func allowedDifferences() throws {
-        let script = try #require(Repository.text("Tests/Scripts/stacks/scenarios/names/compare.py"))
+        let script = try #require(
+            Repository.text("Tests/Scripts/stacks/scenarios/names/compare.py")
+        )
         let page = try #require(Repository.text("docs/reference/compatibility.md"))
         let table = try #require(script.components(separatedBy: "    rows = {\n").last)
         let rows = table.components(separatedBy: "\n").prefix { $0 != "    }" }
