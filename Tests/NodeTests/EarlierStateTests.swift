@@ -57,6 +57,21 @@ struct EarlierStateTests {
         }
     }
 
+    @Test("a stored join waits for an address in its subnet")
+    func joinWithSubnet() async throws {
+        let text = #"{"engine": null, "gossip": {"loopbackPort": 0}}"#
+        try await withNode(.init(configuration: text, hasGossip: true), isUp: false) { node in
+            let join = Repository.root.appending(path: "fixtures/state/21/gossip.join").path
+            try await require("install", "-Dt", node.stateDirectory, join)
+            try await node.up()
+            #expect(
+                try await node.look("status")["problems"].texts.contains {
+                    $0.contains("gossip waits for 203.0.113.2")
+                }
+            )
+        }
+    }
+
     @Test("a log with extra hosts, an overlay and a container's endpoint opens")
     func hostsAndOverlays() async throws {
         try await withNode(isUp: false) { node in

@@ -10,6 +10,8 @@ package struct InterfaceAddress: Hashable, Sendable {
     package let isUp: Bool
     /// Whether the address is permanent: neither temporary (RFC 8981) nor deprecated.
     package let isLasting: Bool
+    /// The block that its interface has it in; nil if that is not known.
+    package fileprivate(set) var subnet: CIDR?
 
     package init(interface: String, address: IPAddress, isUp: Bool = true, isLasting: Bool = true) {
         self.interface = interface
@@ -61,6 +63,11 @@ package enum NetworkInterfaces {
                     isLasting: !fleeting.contains(address)
                 )
             )
+            if let mask = unsafe entry.pointee.ifa_netmask,
+                let bits = unsafe Self.address(mask)?.setBitCount
+            {
+                addresses[addresses.count - 1].subnet = CIDR(around: address, prefixBits: bits)
+            }
         }
         return addresses
     }
@@ -147,6 +154,16 @@ package enum NetworkInterfaces {
             return IPv6Address(bytes: bytes).map { .v6($0) }
         default:
             return nil
+        }
+    }
+}
+
+extension IPAddress {
+    /// The length of the prefix, if it is a netmask.
+    fileprivate var setBitCount: Int {
+        switch self {
+        case .v4(let mask): mask.value.nonzeroBitCount
+        case .v6(let mask): mask.high.nonzeroBitCount + mask.low.nonzeroBitCount
         }
     }
 }

@@ -24,6 +24,7 @@ extension ControlState {
         gossip.service = nil
         gossip.plane = .off
         gossip.problems = []
+        gossip.lostAddress = nil
         tell(.ended)
     }
 

@@ -85,8 +85,14 @@ extension GossipControl {
         if !peers.allSatisfy(\.address.isLoopback),
             let address = try await addressToOpen(for: peers, settings)
         {
-            new.address = address
+            new.opened = JoinedAddress(address, subnet: nil)
             needsStart = true
+        }
+        // Also for an address that is open already, since 0.3.0 has stored no subnet.
+        if let address = new.opened?.address,
+            let own = (try? NetworkInterfaces.addresses())?.first(where: { $0.address == address })
+        {
+            new.opened = JoinedAddress(address, subnet: own.subnet)
         }
         try Self.storing {
             if old == nil { try files.keep(members: []) }

@@ -7,6 +7,7 @@ import LinuxSystem
 import Logging
 import Names
 import Node
+import NodeRuntime
 import Synchronization
 import Waiting
 
@@ -17,7 +18,7 @@ import Waiting
 actor GossipControl {
     /// The members through which a node with a new id joins again.
     private static let seedsMax = 8
-    private static let retryPause = Duration.seconds(3)
+    private static let reviewPause = Duration.seconds(3)
 
     nonisolated let loop: ControlLoop
     /// Changes whenever the members or their notes may have.
@@ -30,7 +31,9 @@ actor GossipControl {
     /// Whether the node is known to be in no swarm, so that it enters the next one as a new node.
     private(set) var isOutside = false
     private var lastChange: Task<Void, any Error>?
-    private var retry: Task<Void, any Error>?
+    private var nextReview: Task<Void, any Error>?
+    /// The address that gossip on all addresses has advertised, when the machine last had it.
+    private var advertised: IPAddress?
 
     init(loop: ControlLoop, logger: Logger) {
         self.loop = loop
@@ -92,7 +95,7 @@ actor GossipControl {
     ///
     /// A member of a swarm does not leave, because its containers live on.
     func end(isLeaving: Bool) async {
-        retry?.cancel()
+        nextReview?.cancel()
         let service = running.withLock { $0.take() }
         await service?.end(isLeaving: isLeaving && !(service?.isOfSwarm ?? false))
     }
@@ -117,11 +120,29 @@ actor GossipControl {
         let configuration = try await loop.perform { state in state.configuration }
         guard var settings = configuration.gossip else { return }
         let files = GossipFiles(directory: configuration.stateDirectory)
-        let stored = try StoredJoin(files)
-        let members = stored == nil ? [] : files.members()
-        settings = stored?.applied(to: settings, members: members) ?? settings
+        var stored: StoredJoin?
+        var warnings: [Complaint] = []
+        do { stored = try StoredJoin(files) } catch { warnings = [error.complaint] }
+        let findsAddress = settings.bind.address.isUnspecified && settings.advertise == nil
+        if stored != nil || findsAddress { reviewLater() }
+        if let old = stored {
+            guard let join = old.current(for: settings) else { return await fail(old.lostAddress) }
+            // If this fails, the next start finds the address by its subnet again.
+            if join != old { try? join.write(to: files) }
+            settings = join.applied(to: settings)
+        }
+        do { _ = try files.keys() } catch {
+            // Without its keys, anyone could announce names.
+            return await fail(GossipPlan.unreadableKeys(files, error))
+        }
         var plan = try GossipPlan(configuration, settings)
-        plan.earlierMembers = members.map { .address($0) }.filter { !settings.join.contains($0) }
+        plan.warnings += warnings
+        plan.earlierMembers = (stored == nil ? [] : files.members()).map { .address($0) }.filter {
+            !settings.join.contains($0)
+        }
+        advertised = plan.settings.advertised.map(\.address).flatMap {
+            OwnAddress.isOwn($0) ? $0 : nil
+        }
         do {
             try await start(plan, configuration)
         } catch let error as SystemError {
@@ -134,18 +155,73 @@ actor GossipControl {
             }
             // Gossip at the default address was not configured, so its failure is only a warning.
             await fail(Complaint("gossip is off: \(settings.bind): \(error)", fix: advice))
-            if stored != nil { retryStart() }
         }
     }
 
-    /// Starts gossip later: a machine may get its address after the daemon's start.
-    private func retryStart() {
-        retry?.cancel()
-        retry = Task {
+    private func reviewLater() {
+        nextReview?.cancel()
+        nextReview = Task {
             // A start also fails on a port that is in use, and no event says when that is free.
-            try await Task.sleep(for: Self.retryPause)
-            try await inTurn { if $0.service == nil, $0.isOutside { await $0.restore() } }
+            try await Task.sleep(for: Self.reviewPause)
+            try await inTurn { if $0.isOutside { try await $0.review() } }
         }
+    }
+
+    /// Repeats a start that has failed, and follows the machine's addresses.
+    private func review() async throws {
+        guard let service else { return await restore() }
+        let configuration = try await loop.perform { $0.configuration }
+        guard let settings = configuration.gossip else { return }
+        let stored = try? StoredJoin(GossipFiles(directory: configuration.stateDirectory))
+        var lost: Complaint?
+        if service.node.endpoint.address.isUnspecified {
+            if settings.advertise == nil, hasOtherAddress(for: service) {
+                return try await restart(service)
+            }
+        } else if let stored {
+            let current = stored.current(for: settings)
+            if let current, current != stored { return try await restart(service) }
+            // Its sockets work again as soon as the address is back.
+            if current == nil { lost = stored.lostAddress }
+        } else {
+            return
+        }
+        reviewLater()
+        try await loop.perform { [lost] state in
+            guard state.gossip.lostAddress?.complaint != lost else { return }
+            if let lost { state.logger.warning("\(lost)") }
+            state.gossip.lostAddress = lost.map { Problem(.gossip, $0) }
+            state.waiters.notify()
+        }
+    }
+
+    /// Whether the machine has lost the address that gossip on all addresses advertises, and has another.
+    private func hasOtherAddress(for service: GossipService) -> Bool {
+        guard let own = try? NetworkInterfaces.addresses() else { return false }
+        let address = service.endpoint.address
+        if own.contains(where: { $0.address == address }) {
+            advertised = address
+            return false
+        }
+        return advertised == address
+            && OwnAddress.find(isV4Only: !service.node.endpoint.address.isV6, seeds: []) != nil
+    }
+
+    /// Starts gossip at the machine's new address; that run replaces this one for the members.
+    private func restart(_ old: GossipService) async throws {
+        logger.info(
+            "gossip: this machine has another address",
+            metadata: ["old": "\(old.endpoint.address)"]
+        )
+        let members = try await GossipNode.answer { old.node.members($0) }
+        try await stop(isLeaving: false)
+        await restore()
+        seek(members)
+    }
+
+    private func seek(_ members: [MemberReport]) {
+        let others = members.filter { !$0.isOwn }.compactMap(\.address)
+        service?.seek(others.prefix(Self.seedsMax).map { .address($0) })
     }
 
     /// Starts the configured gossip of a daemon that runs, which does not end if that fails.
@@ -217,8 +293,7 @@ actor GossipControl {
                     try await control.stop()
                     await control.restore()
                 }
-                let others = members.filter { !$0.isOwn }.compactMap(\.address)
-                control.service?.seek(others.prefix(Self.seedsMax).map { .address($0) })
+                control.seek(members)
             }
         } catch {
             logger.warning("gossip: cannot replace the node's id", metadata: ["why": "\(error)"])

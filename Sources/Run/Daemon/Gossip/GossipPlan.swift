@@ -155,6 +155,14 @@ struct GossipPlan {
         )
     }
 
+    /// Why gossip cannot run with the keys that commands have stored.
+    static func unreadableKeys(_ files: GossipFiles, _ error: any Error) -> Complaint {
+        Complaint(
+            "gossip is off: \(files.keysPath): \(error)",
+            fix: "restore it, or move it away to use gossip.keys; then restart the daemon"
+        )
+    }
+
     private static func unusable(_ directory: String, _ error: any Error) -> StartupError {
         StartupError(
             "state directory \(directory): \(error); make it readable and writable, or specify "
@@ -203,9 +211,7 @@ struct GossipPlan {
         do {
             kept = try files.keys()
         } catch {
-            throw StartupError(
-                "\(files.keysPath): \(error); restore it, or move it away to use gossip.keys"
-            )
+            throw StartupError("\(Self.unreadableKeys(files, error))")
         }
         guard let kept else { return configured }
         if !configured.isEmpty, configured != kept {

@@ -12,6 +12,8 @@ struct GossipState: ~Copyable {
     var service: GossipService?
     /// One sentence each.
     var problems: [Problem] = []
+    /// Set while gossip runs at an address that the machine has lost.
+    var lostAddress: Problem?
     var tables = TableSync(codec: .wire)
     var readers = Readers()
 

@@ -1,17 +1,17 @@
 import Base
 import Configuration
 import FoundationEssentials
+import Gossip
 import HTTPAPI
 import JSONWire
 import LinuxSystem
-import NodeRuntime
 
 /// What `waggle join` has asked for, which lasts until `waggle leave`: the file `gossip.join`.
 struct StoredJoin: Hashable, Sendable {
     /// The addresses of the commands, the newest first.
     var seeds: [SeedAddress] = []
     /// The address that `join` has opened; nil if the configured one is used.
-    var address: IPAddress?
+    var opened: JoinedAddress?
 
     init() {}
 
@@ -24,7 +24,9 @@ struct StoredJoin: Hashable, Sendable {
             seeds = try reader.list("seeds", as: GossipRoute.addressWanted) {
                 SeedAddress($0, defaultPort: GossipRoute.port)
             }
-            address = try reader.parsed("address", as: "an IP address") { IPAddress($0) }
+            let subnet = try reader.parsed("subnet", as: "a subnet") { CIDR($0) }
+            opened = try reader.parsed("address", as: "an IP address") { IPAddress($0) }
+                .map { JoinedAddress($0, subnet: subnet) }
         } catch {
             if (error as? SystemError)?.isNoSuchFile == true { return nil }
             throw StartupError(
@@ -36,7 +38,8 @@ struct StoredJoin: Hashable, Sendable {
 
     func write(to files: GossipFiles) throws(SystemError) {
         var document: JSONValue = ["seeds": .strings(seeds.map { "\($0)" })]
-        document["address"] = address.map { .string("\($0)") }
+        document["address"] = opened.map { .string("\($0.address)") }
+        document["subnet"] = opened?.subnet.map { .string("\($0)") }
         try DurableFile.replace(files.joinPath, with: document.bytes + [0x0a])
     }
 
@@ -48,20 +51,43 @@ struct StoredJoin: Hashable, Sendable {
     }
 
     /// The configured settings, with the seeds and the address of the commands.
-    ///
-    /// If the machine has lost that address, the one that reaches the members takes its place.
-    func applied(
-        to configured: Configuration.Gossip,
-        members: [SocketEndpoint]
-    ) -> Configuration.Gossip {
+    func applied(to configured: Configuration.Gossip) -> Configuration.Gossip {
         var settings = configured
         settings.join += seeds.filter { !configured.join.contains($0) }
-        guard let address, !configured.isExplicit else { return settings }
-        let peers =
-            seeds.compactMap { if case .address(let peer) = $0 { peer } else { nil } } + members
-        let current =
-            OwnAddress.isOwn(address) ? address : OwnAddress.source(toward: peers) ?? address
-        settings.bind = SocketEndpoint(address: current, port: GossipRoute.port)
+        if let opened, !configured.isExplicit {
+            settings.bind = SocketEndpoint(address: opened.address, port: GossipRoute.port)
+        }
         return settings
+    }
+
+    /// The same join for the machine's addresses as they are now; nil if gossip has to wait.
+    func current(for configured: Configuration.Gossip) -> StoredJoin? {
+        // Addresses that cannot be listed now are not lost.
+        guard let opened, !configured.isExplicit, let own = try? NetworkInterfaces.addresses()
+        else { return self }
+        guard
+            let current = opened.current(
+                among: own.map { (JoinedAddress($0.address, subnet: $0.subnet), $0.isLasting) }
+            )
+        else { return nil }
+        var join = self
+        join.opened = current
+        // The first node of a cluster has joined its own address.
+        let (old, new) = (Self.seed(at: opened.address), Self.seed(at: current.address))
+        join.seeds = seeds.map { $0 == old ? new : $0 }
+        return join
+    }
+
+    /// Why gossip waits.
+    var lostAddress: Complaint {
+        Complaint(
+            "gossip waits for \(opened.map { "\($0.address)" } ?? "the address") of 'waggle join', which this machine does not have, so other nodes lack its names",
+            fix:
+                "bring that address back, or run 'waggle join' with a member's address to open another one"
+        )
+    }
+
+    private static func seed(at address: IPAddress) -> SeedAddress {
+        .address(SocketEndpoint(address: address, port: GossipRoute.port))
     }
 }
