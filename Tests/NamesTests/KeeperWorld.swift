@@ -16,6 +16,7 @@ struct KeeperWorld: ~Copyable {
     private(set) var keeper: SandboxKeeper
     /// The changes of commands, which survive a restart.
     private(set) var log: [Change] = []
+    private(set) var displaced = DisplacedObjects()
     /// The open sockets, by slot.
     private(set) var sockets: [Int: SandboxKeeper.Sockets] = [:]
     private(set) var watched: Set<Int32> = []
@@ -69,7 +70,9 @@ struct KeeperWorld: ~Copyable {
     mutating func remove(sandbox name: String) throws { try apply([.removeSandbox(name)]) }
 
     mutating func reload(_ objects: FileObjects) throws {
-        try apply(try FilePlan(objects, registry: registry).changes)
+        let plan = try FilePlan(objects, registry: registry)
+        log += plan.changes.filter(\.isOfCommand)
+        follow(registry.apply(plan, displaced: &displaced, at: now))
         keeper.handle(.openAll, at: now)
         run()
     }
@@ -87,15 +90,13 @@ struct KeeperWorld: ~Copyable {
         var saved = SavedObjects()
         for change in log { saved.take(change) }
         let processes = processes
-        let restored = registry.restore(saved, at: now) { endpoint in
+        displaced = DisplacedObjects()
+        let restored = registry.restore(saved, displaced: &displaced, at: now) { endpoint in
             guard case .process(let pid, _) = endpoint.tie else { return true }
             return processes.contains(pid)
         }
-        follow(restored.effect)
-        try apply(try FilePlan(objects, registry: registry).changes)
-        follow(registry.restore(tied: restored.waiting, at: now).effect)
-        keeper.handle(.openAll, at: now)
-        run()
+        follow(restored)
+        try reload(objects)
     }
 
     // MARK: The machine

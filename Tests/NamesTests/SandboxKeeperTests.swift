@@ -64,9 +64,7 @@ struct SandboxKeeperTests {
         #expect(world.rewrittenFiles == ["/files/box", "/files/file"])
     }
 
-    @Test(
-        "at a start the file's endpoint wins a name that a command's endpoint of its sandbox has too"
-    )
+    @Test("endpoints of the file and of commands may share a name, at a reload and at a start")
     func names() throws {
         var world = KeeperWorld()
         world.namespaces = ["/ns/box": 1]
@@ -75,11 +73,11 @@ struct SandboxKeeperTests {
         #expect(try world.add(endpoint("db", .sandbox("box"))) == nil)
         var web = try endpoint("file-1", .static, .file)
         web.name = try DomainName("web")
-        #expect(throws: FilePlan.Clash.self) {
-            try FilePlan(file([sandbox("box", nil, .file)], [web]), registry: world.registry)
-        }
+        try world.reload(file([sandbox("box", nil, .file)], [web]))
+        #expect(world.registry.endpoints.ids == ["db", "file-1", "web"])
         try world.restart(file([sandbox("box", nil, .file)], [web]))
-        #expect(world.registry.endpoints.ids == ["db", "file-1"])
+        #expect(world.registry.endpoints.ids == ["db", "file-1", "web"])
+        #expect(world.displaced.entries == [])
     }
 
     // MARK: Reload

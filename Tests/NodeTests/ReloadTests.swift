@@ -107,6 +107,42 @@ struct ReloadTests {
         }
     }
 
+    @Test("what commands have stored gives way to the file, stops no start, and returns")
+    func displaced() async throws {
+        let file = """
+            { "sandboxes": [ { "name": "box", "listen": "127.0.0.1:0", "networks": ["mynet"] } ],
+              "endpoints": [
+                { "network": "mynet", "name": "nas", "ip": "10.0.1.6" },
+                { "network": "mynet", "name": "web.1", "service": "web", "ip": "10.0.1.5" } ] }
+            """
+        try await withNode(.init(configuration: "{}")) { node in
+            func listed() async throws -> Int {
+                try await node.look("status")["problems"].texts.count {
+                    $0.contains("of a command is not in use")
+                }
+            }
+            try await node.require("sandbox add box --listen 127.0.0.1:0 --network other")
+            try await node.require("endpoint add --network mynet --name nas --ip 10.0.1.7 --id nas")
+            try await node.require(
+                "endpoint add --network mynet --name web.2 --service web --vip 10.0.1.2 --ip 10.0.1.8 --id web"
+            )
+            try node.configure(file)
+            try await node.restart(SIGKILL)
+            let client = try Client(try await node.places()["box"] ?? "")
+            #expect(try await client.ask("nas.mynet")?.answerCount == 2)
+            #expect(try await client.resolves("web.2.mynet") == false)
+            #expect(try await listed() == 2)
+
+            try await node.require("sandbox rm box")
+            try await node.restart(SIGKILL)
+            #expect(try await listed() == 1)
+            #expect(try await node.reload("{}"))
+            #expect(try await node.endpoints() == ["nas", "web"])
+            #expect(try await node.sandboxes().isEmpty)
+            #expect(try await listed() == 0)
+        }
+    }
+
     @Test("two configured sandboxes cannot have the same address")
     func onePlace() async throws {
         try await withNode(.init(configuration: Self.before)) { node in

@@ -166,26 +166,23 @@ extension ControlState {
             )
         }
         follow(registry.replace(zone: zone))
-        let restored = registry.restore(objects, at: now, isAlive: Self.isAlive)
-        take(restored)
+        follow(
+            registry.restore(objects, displaced: &saved.displaced, at: now, isAlive: Self.isAlive)
+        )
         try applyFile(configuration)
-        take(registry.restore(tied: restored.waiting, at: now))
         follow(registry.remember(objects.services, at: now))
         keeper.handle(.openAll, at: now)
         runKeeper()
         host.store.settle()
     }
 
-    private mutating func take(_ restored: Registry.Restored) {
-        for endpoint in restored.refused {
-            logger.error("skipped an endpoint", metadata: ["id": "\(endpoint.id)"])
-        }
-        follow(restored.effect)
-    }
-
     private static func isAlive(_ endpoint: Endpoint) -> Bool {
         guard case .process(let pid, let startTime) = endpoint.tie else { return true }
-        return (try? ProcessWatch.startTime(pid: pid)) == startTime
+        return isRunning(pid, since: startTime)
+    }
+
+    private static func isRunning(_ pid: Int32, since startTime: UInt64) -> Bool {
+        (try? ProcessWatch.startTime(pid: pid)) == startTime
     }
 
     // MARK: The configuration
@@ -195,17 +192,9 @@ extension ControlState {
     /// Planned as a whole first: on an error nothing has changed.
     private mutating func applyFile(_ configuration: Configuration) throws(StartupError) {
         let plan = try FilePlan(configuration, registry: registry)
-        do throws(RegistryError) {
-            follow(try registry.apply(together: plan.changes, at: Clock.now()))
-        } catch {
-            preconditionFailure("a planned change was refused: \(error)")
-        }
-        for network in plan.removedNetworks {
-            // The network stays attached while other objects use it.
-            if let effect = try? registry.apply(.detach(network), at: Clock.now()) {
-                follow(effect)
-            }
-        }
+        saved.cancelRewrite()
+        follow(registry.apply(plan, displaced: &saved.displaced, at: Clock.now()))
+        saved.displaced.forgetEnded(isAlive: Self.isRunning)
     }
 
     /// Applies a new configuration without closing sockets that stay.

@@ -254,6 +254,16 @@ struct ControlState: ~Copyable {
         return .system("endpoint \(request.name): \(problem.error); \(advice)")
     }
 
+    /// Removes a stored object that the configuration file has displaced; false if the change means none.
+    mutating func removeDisplaced(by change: Change) throws(Failure) -> Bool {
+        guard saved.displaced.isRemoved(by: change) else { return false }
+        do throws(SystemError) { try saved.removeDisplaced(by: change, beside: registry) } catch {
+            throw .notDurable(error)
+        }
+        waiters.notify()
+        return true
+    }
+
     mutating func renew(_ id: String) throws(Failure) {
         guard let endpoint = registry.endpoints[id] else { throw .refused(.noEndpoint(id)) }
         guard case .timeToLive(let seconds, _) = endpoint.tie else {

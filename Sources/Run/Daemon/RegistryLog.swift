@@ -23,6 +23,8 @@ struct RegistryLog: ~Copyable {
     /// Endpoints written per step of a rewrite.
     private static let stepEndpoints = 2000
 
+    /// What it keeps although the registry does not have it.
+    var displaced = DisplacedObjects()
     private var log: LineLog
     private var bytesAfterRewrite = 0
     private var rewrite: Rewrite?
@@ -69,6 +71,12 @@ struct RegistryLog: ~Copyable {
         self.log = log
     }
 
+    /// Gives up a rewrite, whose list of endpoints a reload has made wrong; it begins again when it is due.
+    mutating func cancelRewrite() {
+        guard rewrite.take() != nil else { return }
+        log.discardReplacement()
+    }
+
     /// Writes changes to disk.
     ///
     /// On failure none of them is stored.
@@ -77,13 +85,27 @@ struct RegistryLog: ~Copyable {
         if records.isEmpty { return }
         try log.append(all: pending + records)
         (pending, nextFlush) = ([], nil)
+        for change in changes { displaced.take(change) }
+    }
+
+    /// Writes a change that removes one of `displaced`, and nothing of the registry.
+    mutating func removeDisplaced(
+        by change: Change,
+        beside registry: borrowing Registry
+    ) throws(SystemError) {
+        guard case .removeSandbox(let name) = change else { return try append([change]) }
+        // In the log, a sandbox takes along the endpoints of the file's sandbox with its name.
+        try append([change, .addEndpoints(registry.endpoints(ofSandbox: name))])
     }
 
     /// Notes changes that are applied in any case, for the next `flush`.
     ///
     /// After a crash before that, the daemon derives them again from its containers.
     mutating func appendLater(_ changes: [Change]) {
-        pending += changes.compactMap { Self.record($0)?.bytes }
+        // A sandbox of the file that ends may have the name of a displaced one.
+        let kept = changes.contains(where: displaced.isRemoved) ? displaced.changes : []
+        for change in changes where kept.isEmpty { displaced.take(change) }
+        pending += (changes + kept).compactMap { Self.record($0)?.bytes }
         if nextFlush == nil, !pending.isEmpty {
             nextFlush = Clock.now().advanced(milliseconds: Self.batchMilliseconds)
         }
@@ -166,7 +188,9 @@ struct RegistryLog: ~Copyable {
         let overlays = registry.discovery.overlays.sorted { $0.key < $1.key }.map {
             Change.setOverlay($0.key, id: $0.value)
         }
-        let records = (overlays + networks + sandboxes).compactMap { Self.record($0)?.bytes }
+        let records = (overlays + networks + sandboxes + displaced.changes).compactMap {
+            Self.record($0)?.bytes
+        }
         do throws(SystemError) {
             try log.append(records, to: &file)
         } catch {

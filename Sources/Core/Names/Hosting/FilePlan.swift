@@ -5,13 +5,17 @@ package struct FileObjects: Sendable {
     package var sandboxes: [Sandbox] = []
     package var endpoints: [Endpoint] = []
     package var networks: [(name: DomainName, subnets: [CIDR])] = []
+    /// The addresses that its other keys make the daemon listen at, by those keys.
+    package var listeners: [(key: String, address: SocketEndpoint)] = []
 
     package init() {}
 }
 
 /// The changes that make the registry's objects of the configuration file those that it names now.
+///
+/// An object of a command that clashes with the file is displaced. Endpoints that only share a name do not clash.
 package struct FilePlan: Sendable {
-    /// An object that clashes with another one; then nothing may be changed.
+    /// An object that clashes with another one of the file; then nothing may be changed.
     package struct Clash: Error, CustomStringConvertible {
         /// With the object's key in the file and the advice.
         package let description: String
@@ -27,13 +31,20 @@ package struct FilePlan: Sendable {
     package private(set) var changes: [Change] = []
     /// Networks that the file no longer names: each is to be detached if nothing else is on it.
     package private(set) var removedNetworks: [DomainName] = []
+    /// The objects of commands that `changes` remove.
+    private(set) var displaced = DisplacedObjects()
+    private let claims: FileClaims
 
-    /// Throws: `Clash` for an object that a command has added under the same name, or that clashes with
-    /// another one of the file.
+    /// Throws: `Clash` for an object that clashes with another one of the file.
     package init(_ objects: FileObjects, registry: borrowing Registry) throws(Clash) {
+        claims = FileClaims(objects)
+        displaced = claims.displaced(in: registry)
         let sandboxes = try Self.sandboxes(objects.sandboxes, registry)
-        let endpoints = try Self.endpoints(objects.endpoints, sandboxes, registry)
-        changes += sandboxes.removed.map { .removeSandbox($0) }
+        let endpoints = try Self.endpoints(objects.endpoints, sandboxes, displaced, registry)
+        changes += displaced.endpointsByID.keys.sorted().map { .removeEndpoint($0) }
+        changes += (displaced.sandboxesByName.keys.sorted() + sandboxes.removed).map {
+            .removeSandbox($0)
+        }
         changes += objects.networks.map { .attach($0.name, subnets: $0.subnets, origin: .file) }
         changes += sandboxes.added.map { .addSandbox($0) }
         changes += sandboxes.replaced.map { .replaceSandbox($0) }
@@ -44,6 +55,12 @@ package struct FilePlan: Sendable {
             registry.networks[name]?.explicit == .file && !wanted.contains(name)
         }
     }
+
+    /// Why the file leaves no room for a command's sandbox; nil if it does.
+    func clash(with sandbox: Sandbox) -> String? { claims.clash(with: sandbox) }
+
+    /// The same for an endpoint.
+    func clash(with endpoint: Endpoint) -> String? { claims.clash(with: endpoint) }
 
     private struct SandboxChanges {
         var removed: [String] = []
@@ -65,13 +82,9 @@ package struct FilePlan: Sendable {
             if !names.insert(sandbox.name).inserted {
                 throw Clash("\(key).name", sandbox.name, "named twice")
             }
-            let old = registry.sandboxes[sandbox.name]
-            if old?.origin == .command {
-                throw Clash("\(key).name", sandbox.name, "already added by a command")
-            }
-            let other = registry.occupant(of: sandbox.place).flatMap { registry.sandboxes[$0] }
+            let old = registry.sandboxes[sandbox.name].flatMap { $0.origin == .file ? $0 : nil }
             let isAnyPort = !sandbox.place.clashes(with: sandbox.place)
-            if other?.origin == .command || !isAnyPort && !places.insert(sandbox.place).inserted {
+            if !isAnyPort, !places.insert(sandbox.place).inserted {
                 throw Clash(key, sandbox.name, "at the address of another sandbox")
             }
             if let old, old.place == sandbox.place, old.redirect == sandbox.redirect {
@@ -90,6 +103,7 @@ package struct FilePlan: Sendable {
     private static func endpoints(
         _ endpoints: [Endpoint],
         _ sandboxes: SandboxChanges,
+        _ displaced: DisplacedObjects,
         _ registry: borrowing Registry
     ) throws(Clash) -> (removed: [String], added: [Endpoint]) {
         var wanted: [String: Endpoint] = [:]
@@ -97,18 +111,12 @@ package struct FilePlan: Sendable {
         // Endpoints of a removed sandbox go with it, even if another sandbox gets its name.
         func isLost(_ endpoint: Endpoint?) -> Bool {
             guard case .sandbox(let name)? = endpoint?.tie else { return false }
-            return sandboxes.removed.contains(name)
+            return sandboxes.removed.contains(name) || displaced.sandboxesByName[name] != nil
         }
         for (index, var endpoint) in endpoints.enumerated() {
             let key = "endpoints[\(index)]"
             if wanted[endpoint.id] != nil { throw Clash(key, endpoint.id, "named twice") }
-            let old = registry.endpoints[endpoint.id]
-            if old?.origin == .command {
-                throw Clash(key, endpoint.id, "already added by a command")
-            }
-            if registry.hasName(of: endpoint, from: .command) {
-                throw Clash("\(key).name", "\(endpoint.name)", "already added by a command")
-            }
+            let old = registry.endpoints[endpoint.id].flatMap { $0.origin == .file ? $0 : nil }
             if let old {
                 // The file does not define age and draining, so these stay.
                 endpoint.addedAt = old.addedAt
@@ -120,16 +128,16 @@ package struct FilePlan: Sendable {
             }
             wanted[endpoint.id] = endpoint
             if case .sandbox(let name) = endpoint.tie {
-                let isKept = registry.sandboxes[name] != nil && !sandboxes.removed.contains(name)
+                let isKept = registry.sandboxes[name] != nil && !isLost(endpoint)
                 guard isKept || sandboxes.added.contains(where: { $0.name == name }) else {
                     throw Clash(
                         "\(key).sandbox: there is no sandbox \(name); use one that the file defines"
                     )
                 }
             }
-            if old != endpoint || isLost(endpoint) { added.append(endpoint) }
+            if old != endpoint || isLost(old) { added.append(endpoint) }
         }
-        try checkServices(wanted, registry)
+        try checkServices(wanted)
         let removed = registry.endpointsOfFile.sorted().filter { id in
             let old = registry.endpoints[id]
             return wanted[id] != old && !isLost(old)
@@ -137,21 +145,13 @@ package struct FilePlan: Sendable {
         return (removed, added)
     }
 
-    /// Checks that all endpoints of a service, from the file and from commands, have the same
-    /// VIPs.
-    private static func checkServices(
-        _ wanted: [String: Endpoint],
-        _ registry: borrowing Registry
-    ) throws(Clash) {
+    /// Checks that the file's endpoints of a service have the same VIPs.
+    private static func checkServices(_ wanted: [String: Endpoint]) throws(Clash) {
         var modes: [Registry.ServiceKey: [IPAddress]] = [:]
         for endpoint in wanted.values.sorted(by: { $0.id < $1.id }) {
             guard let service = endpoint.service else { continue }
             let key = Registry.ServiceKey(network: endpoint.network, name: service.name)
-            let ofCommands = registry.sources(of: service.name, in: endpoint.network).first {
-                $0.origin == .command && $0.service?.name == service.name
-            }
-            let known = modes[key] ?? ofCommands?.service?.virtualAddresses
-            if let known, known != service.virtualAddresses {
+            if let known = modes[key], known != service.virtualAddresses {
                 let error = RegistryError.serviceClash(
                     service: service.name,
                     network: endpoint.network,
@@ -161,15 +161,6 @@ package struct FilePlan: Sendable {
                 throw Clash("endpoints: \(error)")
             }
             modes[key] = service.virtualAddresses
-        }
-    }
-}
-
-extension Registry {
-    /// Whether an endpoint of `origin` has the name of this one on its network.
-    func hasName(of endpoint: Endpoint, from origin: Origin) -> Bool {
-        sources(of: endpoint.name, in: endpoint.network).contains {
-            $0.origin == origin && $0.name == endpoint.name
         }
     }
 }

@@ -1,69 +1,93 @@
 package import Base
 
-/// The start after a restart: first `restore`, then the configuration file's plan, then `restore(tied:)`.
+/// The start after a restart: first `restore`, and then `apply` with the configuration file's plan.
 extension Registry {
-    /// Endpoints of commands at a start.
-    package struct Restored: Sendable {
-        package internal(set) var effect = Effect()
-        /// Endpoints that are tied to sandboxes which may be the configuration file's.
-        package internal(set) var waiting: [Endpoint] = []
-        /// Endpoints that clash with others.
-        package internal(set) var refused: [Endpoint] = []
-    }
-
     /// Adds the objects that commands had added.
     ///
     /// `isAlive`: whether the process of an endpoint still runs; of those that have ended nothing is left.
+    /// `displaced` gets those that have to wait for the file's plan, such as the endpoints of its sandboxes.
     package mutating func restore(
         _ saved: SavedObjects,
+        displaced: inout DisplacedObjects,
         at now: Moment,
         isAlive: (Endpoint) -> Bool
-    ) -> Restored {
-        var restored = Restored()
-        for change in saved.changes { add(change, at: now, &restored) }
+    ) -> Effect {
+        var effect = Effect()
+        for change in saved.changes { add(change, at: now, &effect, &displaced) }
         var endpoints: [Endpoint] = []
         for endpoint in saved.endpoints where isAlive(endpoint) {
             if case .sandbox(let name) = endpoint.tie, sandboxes[name] == nil {
-                restored.waiting.append(endpoint)
+                displaced.add(endpoint, because: "\(RegistryError.noSandbox(name))")
             } else {
                 endpoints.append(endpoint)
             }
         }
-        if !add(.addEndpoints(endpoints), at: now, &restored) {
+        if let all = try? apply(.addEndpoints(endpoints), at: now) {
+            effect.merge(all)
+        } else {
             // Add them one by one, so that a conflict excludes only one endpoint.
-            for endpoint in endpoints { restore(endpoint, at: now, &restored) }
-        }
-        return restored
-    }
-
-    /// Adds the endpoints of commands that are tied to sandboxes of the configuration file.
-    ///
-    /// While the node runs, a name of both is refused; at a start the file wins.
-    package mutating func restore(tied endpoints: [Endpoint], at now: Moment) -> Restored {
-        var restored = Restored()
-        for endpoint in endpoints {
-            if hasName(of: endpoint, from: .file) {
-                restored.refused.append(endpoint)
-            } else {
-                restore(endpoint, at: now, &restored)
+            for endpoint in endpoints {
+                add(.addEndpoints([endpoint]), at: now, &effect, &displaced)
             }
         }
-        return restored
+        return effect
     }
 
-    private mutating func restore(
-        _ endpoint: Endpoint,
+    /// Carries out a plan that was made for this registry, and brings back what no longer clashes.
+    package mutating func apply(
+        _ plan: FilePlan,
+        displaced: inout DisplacedObjects,
+        at now: Moment
+    ) -> Effect {
+        var effect: Effect
+        do throws(RegistryError) {
+            effect = try apply(together: plan.changes, at: now)
+        } catch {
+            preconditionFailure("a planned change was refused: \(error)")
+        }
+        let waiting = displaced
+        displaced = plan.displaced
+        for (_, sandbox) in waiting.sandboxesByName.sorted(by: { $0.key < $1.key }) {
+            if let reason = plan.clash(with: sandbox.value) {
+                displaced.add(sandbox.value, because: reason)
+            } else {
+                add(.addSandbox(sandbox.value), at: now, &effect, &displaced)
+            }
+        }
+        let endpoints = waiting.endpointsByID.merging(plan.displaced.endpointsByID) { $1 }
+        for (id, endpoint) in endpoints.sorted(by: { $0.key < $1.key }) {
+            displaced.take(.removeEndpoint(id))
+            if case .sandbox(let name) = endpoint.value.tie, sandboxes[name] == nil {
+                // An endpoint goes with its sandbox, also if that has left the file.
+                if displaced.sandboxesByName[name] == nil { continue }
+                displaced.add(endpoint.value, because: "its sandbox \(name) is not in use")
+            } else if let reason = plan.clash(with: endpoint.value) {
+                displaced.add(endpoint.value, because: reason)
+            } else {
+                add(.addEndpoints([endpoint.value]), at: now, &effect, &displaced)
+            }
+        }
+        for network in plan.removedNetworks {
+            // The network stays attached while other objects use it.
+            if let detached = try? apply(.detach(network), at: now) { effect.merge(detached) }
+        }
+        return effect
+    }
+
+    private mutating func add(
+        _ change: Change,
         at now: Moment,
-        _ restored: inout Restored
+        _ effect: inout Effect,
+        _ displaced: inout DisplacedObjects
     ) {
-        if !add(.addEndpoints([endpoint]), at: now, &restored) { restored.refused.append(endpoint) }
-    }
-
-    @discardableResult
-    private mutating func add(_ change: Change, at now: Moment, _ restored: inout Restored) -> Bool
-    {
-        guard let effect = try? apply(change, at: now) else { return false }
-        restored.effect.merge(effect)
-        return true
+        do throws(RegistryError) {
+            effect.merge(try apply(change, at: now))
+        } catch {
+            if case .addSandbox(let sandbox) = change {
+                displaced.add(sandbox, because: "\(error)")
+            }
+            guard case .addEndpoints(let list) = change else { return }
+            for endpoint in list { displaced.add(endpoint, because: "\(error)") }
+        }
     }
 }

@@ -162,6 +162,7 @@ extension ControlState {
             let report = keeper.sandboxes[request.name].map { Reports.sandbox($0) }
             return .json(report?.json ?? .null, status: 201, index: waiters.index)
         case .removeSandbox(let name):
+            if try removeDisplaced(by: .removeSandbox(name)) { return .done }
             try refuseFileObject(registry.sandboxes[name]?.origin, "sandbox \(name)")
             try commit(.removeSandbox(name))
             return .done
@@ -171,6 +172,7 @@ extension ControlState {
             return .json(body, status: 201, index: waiters.index)
         case .removeEndpoint(let id):
             if upkeep.awaited.remove(where: { $0.id == id }) { return .done }
+            if try removeDisplaced(by: .removeEndpoint(id)) { return .done }
             try refuseFileObject(registry.endpoints[id]?.origin, "endpoint \(id)")
             try commit(.removeEndpoint(id))
             return .done

@@ -69,7 +69,17 @@ enum Reports {
                     "give the containers of each node their own subnet, and add routes between the nodes"
             )
         }
-        list += state.gossip.problems + failedNodes(state)
+        for entry in state.saved.displaced.entries.prefix(20) {
+            add(
+                .configuration,
+                "the \(entry.kind) \(entry.name) of a command is not in use: \(entry.reason)",
+                fix:
+                    "run 'waggle \(entry.kind) rm \(entry.name)', or change the configuration file and reload"
+            )
+        }
+        list +=
+            [state.gossip.lostAddress].compactMap(\.self) + state.gossip.problems
+            + failedNodes(state)
         for cause in state.gossip.tables.problems { add(.gossip, cause) }
         for cause in state.configuration.notYetBuilt { add(.configuration, "\(cause)") }
         return list

@@ -45,6 +45,10 @@ extension Configuration {
             }
         }
         objects.networks = networks.map { (RequestMapping.name($0.name), $0.subnets) }
+        if let listen = metrics.listen, metrics.isExplicit {
+            objects.listeners.append(("metrics.listen", listen))
+        }
+        if let gossip, gossip.isExplicit { objects.listeners.append(("gossip.bind", gossip.bind)) }
         return objects
     }
 
