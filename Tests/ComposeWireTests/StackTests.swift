@@ -225,6 +225,19 @@ final class StackTests {
         #expect(stops == ["service c volumes"])
     }
 
+    @Test("a port without an address gets the engine's", arguments: ["", "0.0.0.0", "10.0.0.5"])
+    func defaultAddress(named: String) throws {
+        around.options.portAddress = "127.0.0.1"
+        try add("web", #""ports": [{"target": 80, "published": "8002", "host_ip": "\#(named)"}]"#)
+        let expected = ["": "127.0.0.1", "0.0.0.0": "0.0.0.0/0"][named] ?? named
+        #expect(try mapped("web", "deploy", "labels", "waggle.publish.8002") == .string(expected))
+        #expect(
+            stack.remarks.contains { "\($0)".contains("default-network-opts") } == (named == "")
+        )
+        try add("web", #""ports": [{"target": 80}]"#)
+        #expect(stops == ["service web ports"])
+    }
+
     @Test("an image and its volumes stay after a prune on the manager")
     func pruned() throws {
         try add("db")

@@ -45,6 +45,15 @@ extension ServiceRoutes {
         }
     }
 
+    /// The settings of this manager's engine that Compose would get from it.
+    package func engineDefaults() async throws -> JSONValue {
+        try await swarm.node().checkManager()
+        guard let settings = swarm.parts?.agent?.engine?.settings else {
+            throw DockerFault(503, "this manager's engine does not answer; see 'waggle status'")
+        }
+        return ["portAddress": .optional(settings.portAddress)]
+    }
+
     /// Whether other nodes can pull this manager's image of a name.
     package func origin(ofImage name: String) async throws -> JSONValue {
         try await swarm.node().checkManager()

@@ -5,6 +5,11 @@ package import LinuxSystem
 ///
 /// dockerd shows some of them only in its command line and its `daemon.json`.
 package struct EngineSettings: Hashable, Sendable {
+    private struct HostAddresses: Hashable, Sendable {
+        var gateways: [String] = []
+        var ports: String?
+    }
+
     /// Whether it runs with `--selinux-enabled`.
     package private(set) var hasSELinux = false
     /// Whether containerd keeps dockerd's images, whose ids are then not their configurations'.
@@ -25,13 +30,18 @@ package struct EngineSettings: Hashable, Sendable {
     package private(set) var dnsServers: [String] = []
     package private(set) var dnsSearch: [String] = []
     package private(set) var dnsOptions: [String] = []
-    /// The addresses for `host-gateway`; empty for that of the default bridge.
-    package private(set) var hostGateways: [String] = []
+    private var addresses = HostAddresses()
     /// The files as the engine sees them.
     package private(set) var root = ProcessRoot(of: 1)
 
     private static let fileBytesMax = 1 << 20
+    private static let bindingOption = "com.docker.network.bridge.host_binding_ipv4"
     private static let containerdRoot = "/var/lib/containerd"
+
+    /// The addresses for `host-gateway`; empty for that of the default bridge.
+    package var hostGateways: [String] { addresses.gateways }
+    /// The address for the ports of new bridge networks that name none; nil for all addresses.
+    package var portAddress: String? { addresses.ports }
 
     /// The settings of an engine that has said nothing.
     package init() {}
@@ -79,7 +89,12 @@ package struct EngineSettings: Hashable, Sendable {
         dnsServers = values("--dns", "dns")
         dnsSearch = values("--dns-search", "dns-search")
         dnsOptions = values("--dns-opt", "dns-opts")
-        hostGateways = values("--host-gateway-ip", "host-gateway-ip", "host-gateway-ips")
+        addresses.gateways = values("--host-gateway-ip", "host-gateway-ip", "host-gateway-ips")
+        let prefix = "bridge=\(Self.bindingOption)="
+        let flag = values("--default-network-opt").last { $0.hasPrefix(prefix) }
+        addresses.ports =
+            flag.map { String($0.dropFirst(prefix.count)) }
+            ?? file["default-network-opts"]?["bridge"]?[Self.bindingOption]?.stringValue
     }
 
     /// Takes the `config.toml` of the system's containerd, which may name another directory.

@@ -81,6 +81,11 @@ package struct Project: Sendable {
         json["secrets"].members.compactMap { $0.value["file"]?.stringValue }
     }
 
+    /// Whether the engine's settings decide the address of one of its published ports.
+    package var hasPortWithoutAddress: Bool {
+        services.contains { $0.value["ports"].elements.contains { $0["host_ip"].text == "" } }
+    }
+
     /// The volumes that have to exist.
     package var externalVolumes: [String] {
         json["volumes"].members.filter { $0.value["external"].isSet }.map { $0.value["name"].text }

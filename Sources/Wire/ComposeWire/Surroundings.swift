@@ -2,7 +2,7 @@ package import JSONWire
 
 /// All that a project's stack depends on beside the project: the command, the machine and the swarm.
 package struct Surroundings: Sendable {
-    /// The options of the command.
+    /// The options of the command, and the defaults that Compose would add.
     package struct Options: Sendable {
         /// It overrides each `pull_policy`.
         package var pull: String?
@@ -13,6 +13,8 @@ package struct Surroundings: Sendable {
         package var isPlan = false
         /// Whether the client's config.json has `proxies`, which Compose passes on to containers.
         package var hasProxies = false
+        /// The engine's address for published ports that name none; nil for all addresses.
+        package var portAddress: String?
         /// The services to write, by their names in the project; nil for all.
         package var selected: Set<String>?
         /// Whether a service is built although its Dockerfile seems to be missing.

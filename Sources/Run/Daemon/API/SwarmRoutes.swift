@@ -106,6 +106,8 @@ struct SwarmRoutes: Sendable {
         case ("deploys/finish", "POST"):
             try await ServiceRoutes(swarm: swarm).finishDeploy(request.body)
             return .done
+        case ("deploys/defaults", "GET"):
+            return .json(try await ServiceRoutes(swarm: swarm).engineDefaults())
         case ("projects", "POST"):
             return .json(try await ServiceRoutes(swarm: swarm).controlProject(request.body))
         case ("listeners", "GET"):
@@ -141,7 +143,7 @@ struct SwarmRoutes: Sendable {
             return .json(try await ServiceRoutes(swarm: swarm).rebalance(parameter("service")))
         case ("backup", _), ("jobs", _), ("doctor", _), ("overview", _), ("resolver", _),
             ("volumes", _), ("problems", _), ("zone", _), ("export", _), ("departure", _),
-            ("rollouts", _), ("origin", _), ("listeners", _):
+            ("rollouts", _), ("origin", _), ("listeners", _), ("deploys/defaults", _):
             return RouteError.method(request.method, allowed: ["GET", "HEAD"]).response
         case ("restore", _), ("reconnect", _), ("jobs/run", _), ("rebalance", _),
             ("volumes/move", _), ("volumes/accept", _), ("volumes/unpin", _), ("query", _),

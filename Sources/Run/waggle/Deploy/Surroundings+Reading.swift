@@ -61,6 +61,10 @@ extension Surroundings {
     /// Reads the paths, volumes and images that a project names.
     mutating func read(for project: Project, _ daemon: LocalAPI) async throws {
         for path in project.paths { paths[path] = Path(at: path) }
+        if project.hasPortWithoutAddress {
+            options.portAddress = try await daemon.swarm("deploys/defaults")["portAddress"]?
+                .stringValue
+        }
         for name in project.externalVolumes {
             volumes[name] = try await daemon.find(["volumes", name])
         }
@@ -122,7 +126,8 @@ extension LocalAPI {
         let response = try await client.send(
             APIRequest(
                 method: "GET",
-                path: WaggleRoute.prefix + ["swarm", route],
+                path: WaggleRoute.prefix + ["swarm"]
+                    + route.split(separator: "/").map { String($0) },
                 query: query
             )
         )

@@ -52,9 +52,8 @@ extension ServiceMapping {
 
     private func port(_ entry: Keys) -> Port? {
         entry.skip("name", "app_protocol")
-        let (address, published, mode) = (
-            entry["host_ip"].text, entry["published"].text, entry["mode"].text
-        )
+        let (published, mode) = (entry["published"].text, entry["mode"].text)
+        let address = address(of: entry)
         let (target, transport) = (
             Int(entry["target"].text) ?? 0, entry["protocol"]?.stringValue?.lowercased() ?? "tcp"
         )
@@ -85,6 +84,22 @@ extension ServiceMapping {
             port.tie = "it has a port in host mode"
         }
         return port
+    }
+
+    /// The address of a port as under Compose; empty for all.
+    private func address(of entry: Keys) -> String {
+        let named = entry["host_ip"].text
+        // The default bridge has a setting of its own, which the engine applies to tasks too.
+        guard named == "", !["bridge", "host"].contains(networkMode),
+            let address = around.options.portAddress,
+            !["", "0.0.0.0"].contains(address)
+        else { return named }
+        entry.tell(
+            .note,
+            "",
+            "it is published on \(address), by the engine's default-network-opts; for all addresses, write 0.0.0.0:PORT:\(entry["target"].text)"
+        )
+        return address
     }
 
     /// Joins the entries that differ only in their addresses.
