@@ -10,6 +10,11 @@ package enum APISocketPath {
         return folder + "/waggle.sock"
     }
 
+    /// The path that a variable gives; nil without one.
+    package static func named(in environment: [String: String]) -> String? {
+        [variable, "WAGGLE_API_SOCKET"].compactMap { environment[$0] }.first { !$0.isEmpty }
+    }
+
     /// Where a command connects: the flag, a variable, or the daemon's socket.
     ///
     /// If the user has no daemon of their own, this is the system's daemon, which may be
@@ -21,10 +26,7 @@ package enum APISocketPath {
         exists: (String) -> Bool,
         configured: () -> String? = { nil }
     ) -> String {
-        if let flag { return flag }
-        for name in [variable, "WAGGLE_API_SOCKET"] {
-            if let named = environment[name], !named.isEmpty { return named }
-        }
+        if let named = flag ?? named(in: environment) { return named }
         let own = forDaemon(
             isRoot: isRoot,
             runtimeDirectory: environment["XDG_RUNTIME_DIR"]

@@ -56,6 +56,7 @@ struct DeployCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
+        if !print { try await DockerEndpoint.check(against: socket) }
         let found = try Compose(options)
         // The origin of a large image takes its time.
         let client = APIClient(

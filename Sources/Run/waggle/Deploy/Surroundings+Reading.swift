@@ -34,7 +34,8 @@ extension Surroundings {
             )
         }
         self.init(node: info.swarm.nodeID, folder: folder)
-        options.hasProxies = Self.clientSettings?["proxies"]?.objectValue?.isEmpty == false
+        options.hasProxies =
+            DockerEndpoint.clientSettings?["proxies"]?.objectValue?.isEmpty == false
         engine = (
             info.securityOptions.contains("name=selinux"), info.loggingDriver, info.architecture
         )
@@ -48,14 +49,6 @@ extension Surroundings {
                 homes[volume, default: []].insert(home["node"]?.stringValue ?? "")
             }
         }
-    }
-
-    private static var clientSettings: JSONValue? {
-        let folder =
-            Console.environment["DOCKER_CONFIG"] ?? "\(Console.environment["HOME"] ?? "")/.docker"
-        return try? JSONValue(
-            parsing: TextFile.read(path: folder + "/config.json", bytesMax: 1 << 20)
-        )
     }
 
     /// Reads the paths, volumes and images that a project names.
