@@ -45,7 +45,9 @@ struct VolumeTests {
         return await MoveDriver(running).start(mover).reduce(nil) { $1 }
     }
 
-    @Test("a move copies the files but not their holes, and marks its source as outdated")
+    @Test(
+        "a move copies the files but not their holes, and the way back sets the outdated copy aside"
+    )
     func moves() async throws {
         try await TestNode.pair { manager, worker in
             try await begin(manager, worker)
@@ -55,13 +57,9 @@ struct VolumeTests {
             #expect((manager.runningCount, worker.runningCount) == (1, 0))
             #expect(try Data(contentsOf: manager.file("rows")) == Data("row".utf8))
             #expect(try FileHandle(forReadingFrom: manager.file("holes")).seekToEnd() == 1 << 40)
-            #expect(
-                try await move(to: "two", by: manager)
-                    == .done(
-                        error:
-                            "two: the volume data has data there, which is outdated; --replace sets it aside"
-                    )
-            )
+            try Data("later".utf8).write(to: manager.file("rows"))
+            #expect(try await move(to: "two", by: manager) == .done(error: nil))
+            #expect(try Data(contentsOf: worker.file("rows")) == Data("later".utf8))
         }
     }
 

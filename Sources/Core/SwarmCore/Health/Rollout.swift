@@ -65,8 +65,10 @@ private struct RolloutJudge {
         else { return Rollout(phase: .idle) }
         if let notice = service.stopNotice { return Rollout(phase: .failed, detail: notice) }
         let rows = state.sharedTasks(of: service.id)
+        let hasEndedElsewhere = mode.isByNode && state.hasEndedBeforeTakeOver(service)
         let places = state.currentSlots(of: service).filter { place in
-            place.node.map { state.node($0).map(PlacementCheck(service.spec).takes) == true }
+            if hasEndedElsewhere { return rule.isOver(place) }
+            return place.node.map { state.node($0).map(PlacementCheck(service.spec).takes) == true }
                 ?? true
         }
         var parts = failedUpdate + places.map(rollout)

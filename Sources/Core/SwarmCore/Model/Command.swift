@@ -124,8 +124,10 @@ package struct RulesVersion: Hashable, Comparable, Sendable {
     package static let projects = RulesVersion(9)
     /// Services can be stopped and remember failures, volumes have owners, and a project's one-off containers join its networks.
     package static let stops = RulesVersion(10)
+    /// A take-over repeats no command that has ended, and such a command keeps no volume from moving.
+    package static let oneShots = RulesVersion(11)
     /// The newest version that this build knows.
-    package static let newest = RulesVersion(10)
+    package static let newest = RulesVersion(11)
 
     package static func < (left: RulesVersion, right: RulesVersion) -> Bool { left.raw < right.raw }
 }

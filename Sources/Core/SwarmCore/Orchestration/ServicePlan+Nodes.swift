@@ -37,7 +37,7 @@ extension ServicePlan {
             if !judge.fits(node) {
                 vacate(place)
             } else if place.tasks.isEmpty {
-                create(place, .wanted)
+                if !state.hasEndedBeforeTakeOver(service) { create(place, .wanted) }
             } else {
                 settle(place)
             }

@@ -6,6 +6,7 @@ extension ServiceSpec {
             ServiceLabel.sharesVolumes, ServiceLabel.pulledBuilds, ServiceLabel.projectService,
             ServiceLabel.projectContainer, ServiceLabel.projectExpose, ServiceLabel.projectRestarts,
             ServiceLabel.projectCheck, ServiceLabel.projectFiles, ServiceLabel.projectNetworks,
+            ServiceLabel.projectProfiles, ServiceLabel.projectFollows,
         ] {
             same.annotations.labels[key] = other.annotations.labels[key]
         }

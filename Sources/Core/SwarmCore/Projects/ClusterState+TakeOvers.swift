@@ -47,6 +47,7 @@ extension ClusterState {
         var move = VolumeMove(id: change.id, of: change.slot, to: change.node)
         move.source = takeOver.source
         move.takeOver = takeOver
+        move.endedServices = change.endedServices
         guard nodes[move.source] != nil, move.source != move.target else { return move }
         let folders = services.flatMap { $0.spec.task.container?.mounts ?? [] }.filter {
             $0.localPath != nil
@@ -71,10 +72,13 @@ extension ClusterState {
 
     mutating func moveSpecs(of takeOver: TakeOver, to target: NodeID, _ stamp: Stamp) {
         for old in takeOver.services.compactMap({ findService(named: $0) }) {
-            var new = old.value
-            new.amend(takeOver.moved(new.spec, to: target), stamp)
-            new.previousSpec = new.previousSpec.map { takeOver.moved($0, to: target) }
-            write(new, over: old, stamp)
+            let moved = { [rulesVersion] in takeOver.moved($0, to: target, under: rulesVersion) }
+            relocate(
+                old,
+                to: moved(old.value.spec),
+                previous: old.value.previousSpec.map(moved),
+                stamp
+            )
         }
     }
 
@@ -105,7 +109,7 @@ extension ClusterState {
 
     /// The records of volumes as a take-over would leave them.
     func volumeTable(after takeOver: TakeOver, to target: NodeID) throws(Rejection) -> VolumeTable {
-        var state = try trying(takeOver.change(to: target, id: 1))
+        var state = try trying(leavingEnded(takeOver.change(to: target, id: 1)))
         let names = state.move(1)?.names ?? []
         for step in [VolumeChange.Step.install, .finish] {
             state = try state.trying(VolumeChange(step, id: 1))

@@ -61,6 +61,7 @@ package struct DeployCheck: Sendable {
         }
         for service in written where service.spec.mode != .replicated(replicas: 0) {
             ask(about: service, acceptsDifference: acceptsDifference)
+            if service.spec.tiedNode == node { known.refusals += awayVolumes(of: service) }
         }
         for other in before.allNodes where !newVolumes.isEmpty {
             questions[other.id, default: DataInspection()].volumes += newVolumes.keys.sorted()
@@ -73,7 +74,9 @@ package struct DeployCheck: Sendable {
         for index in takeOver.paths.indices where acceptsDifference {
             takeOver.paths[index].isCompared = false
         }
-        if let why = state.obstacle(to: takeOver) {
+        if let why = state.obstacle(to: takeOver)
+            ?? takeOver.repetition(besides: written, in: state)
+        {
             return known.refusals.append("project \(takeOver.stack): \(why)")
         }
         if takeOver.services.isEmpty || acceptsDifference && state.rulesVersion < .projects {
@@ -93,6 +96,28 @@ package struct DeployCheck: Sendable {
         }.map(\.source)
         restored = Set(state.uses(of: takeOver).map(\.name)).subtracting(folders).sorted()
         questions[node] = DataInspection(volumes: restored)
+    }
+
+    /// The moves that a service needs which has to run on this node.
+    ///
+    /// The scheduler's own advice would name its task, which may not exist before this deploy.
+    private func awayVolumes(of service: Service) -> [String] {
+        let after = planned.after
+        guard let user = after.volumeUser(named: service.name), !user.isGlobal else { return [] }
+        let slot = ServiceSlot(service: service.name, slot: 1)
+        return user.mounts(inSlot: 1).compactMap { mount in
+            let use = after.volumes.use(of: mount.name, by: slot)
+            let homes = after.places(of: mount, inSlot: 1, use, user)
+            guard mount.name.isVolumeName, homes.count == 1, homes[0] != node,
+                after.isPinned(mount, on: homes[0]), state.node(homes[0])?.status.state == .ready,
+                let home = state.projectVolumes(named: mount.name).first(where: {
+                    $0.node == homes[0]
+                }),
+                home.task != ""
+            else { return nil }
+            return
+                "service \(service.spec.annotations.composeName): it has to run on this node, but its volume \(mount.name) is on \(home.hostname); run 'waggle volume move \(home.task) \(state.hostname(of: node))', and deploy again"
+        }
     }
 
     /// Asks the nodes on which the service may come to write.

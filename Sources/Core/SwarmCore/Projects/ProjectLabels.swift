@@ -22,6 +22,10 @@ extension ServiceLabel {
     package static let projectFiles = projectPrefix + "files"
     /// `KEY=NAME` for each of its networks that has its own name, with commas between them.
     package static let projectNetworks = projectPrefix + "networks"
+    /// Its profiles, with commas between them.
+    package static let projectProfiles = projectPrefix + "profiles"
+    /// Set if it stays on the deploying node only because it shares a volume with a service that has to.
+    package static let projectFollows = projectPrefix + "follows"
     /// The `ImageBuild`s of an image that nodes pull, which the API adds and hides.
     package static let pulledBuilds = projectPrefix + "builds"
 }

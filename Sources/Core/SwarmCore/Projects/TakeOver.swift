@@ -88,16 +88,17 @@ package struct TakeOver: Hashable, Sendable, Codable {
     }
 
     /// The spec as if it had been deployed from the new node and folder.
-    func moved(_ spec: ServiceSpec, to target: NodeID) -> ServiceSpec {
+    func moved(_ spec: ServiceSpec, to target: NodeID, under rules: RulesVersion) -> ServiceSpec {
         var new = spec
         new.annotations.labels[ServiceLabel.projectNode] = "\(target)"
         new.annotations.labels[ServiceLabel.projectFolder] = folder
         new.task.placement?.constraints = (spec.task.placement?.constraints ?? []).map {
             $0 == ServiceSpec.constraint(to: source) ? ServiceSpec.constraint(to: target) : $0
         }
-        // A job would run now, and again at the deploy's write.
+        // Earlier rules leave the folders of a job as they are.
         guard var container = spec.task.container,
-            spec.mode?.isJob != true || spec.annotations.labels[ServiceLabel.schedule] != nil
+            rules >= .oneShots || spec.mode?.isJob != true
+                || spec.annotations.labels[ServiceLabel.schedule] != nil
         else { return new }
         for (index, mount) in container.mounts.enumerated() where mount.kind == .bind {
             container.mounts[index].source =
@@ -105,6 +106,21 @@ package struct TakeOver: Hashable, Sendable, Codable {
         }
         new.task.runtime = .container(container)
         return new
+    }
+
+    /// Why it has to wait for an upgrade: earlier rules would repeat a command that is not `written`.
+    func repetition(besides written: [Service], in state: ClusterState) -> String? {
+        guard state.rulesVersion < .oneShots else { return nil }
+        let repeated = services.compactMap { state.service(named: $0) }.first { service in
+            guard let ended = EndedCommand(service, in: state) else { return false }
+            let isSafe =
+                service.spec.mode?.isJob == true && service.spec.mode != .globalJob
+                && ended.hasSucceeded
+            return !isSafe && !written.contains { $0.id == service.id }
+        }
+        return repeated.map {
+            "\($0.spec.annotations.composeName) has ended, and would run again; upgrade Waggle on all managers first, or run 'docker service rm \($0.name)'"
+        }
     }
 
     /// The command that begins it.

@@ -40,6 +40,8 @@ package struct VolumeChange: Hashable, Sendable {
     package var silentNodes: [NodeID] = []
     /// For `begin`; `slot` then names the project.
     package var takeOver: TakeOver?
+    /// For `begin`; see `VolumeMove.endedServices`.
+    package var endedServices: [String] = []
 
     /// Takes what the step needs.
     package init(

@@ -149,6 +149,7 @@ extension VolumeMove: WireMessage {
         coder.number(6, &generation)
         coder.time(7, &until)
         coder.message(8, &takeOver)
+        coder.texts(9, &endedServices)
     }
 }
 
@@ -176,6 +177,7 @@ extension VolumeChange: WireMessage {
         coder.time(6, &time)
         coder.ids(7, &silentNodes)
         coder.message(8, &takeOver)
+        coder.texts(9, &endedServices)
     }
 }
 

@@ -10,10 +10,15 @@ extension ProjectMapping {
                 && service.label(DeployedService.folderLabel) == around.folder
         }
         let all = around.services.filter { $0.stack == project.name }
-        // After a take-over, orphans still name the earlier owner.
+        // After a take-over, orphans and the services of other profiles still name the earlier owner.
+        let main = project.serviceNames.filter { project.profiles(of: $0).isEmpty }.map(
+            project.swarmName
+        )
         let counted =
-            all.contains(where: isOwn)
-            ? project.services.map { project.swarmName(of: $0.key) } : all.map(\.name)
+            all.contains { isOwn($0) && main.contains($0.name) }
+            ? main
+            : all.contains(where: isOwn)
+                ? project.serviceNames.map(project.swarmName) : all.map(\.name)
         guard let other = all.first(where: { !isOwn($0) && counted.contains($0.name) }) else {
             return
         }

@@ -77,19 +77,14 @@ final class ProjectMapping {
         if let watcher = all.first(where: \.hasDockerSocket) {
             for service in all { service.tie("\(watcher.name) may look for it at Docker's socket") }
         }
-        // Such as those of a profile that is not active.
-        let others = around.services.filter { old in
-            old.stack == project.name && old.constraints.contains(around.here)
-                && !all.contains { $0.fullName == old.name }
-        }
-        var open = others.map { ($0.name, $0.mounts("volume").map(\.source)) }
-        open += all.filter { $0.summary.tie != nil }.map { ($0.name, $0.localVolumes) }
+        var open = all.filter { $0.summary.tie != nil }.map { ($0.name, $0.localVolumes) }
         while let (name, mounted) = open.popLast() {
             for service in all where service.summary.tie == nil {
                 guard let shared = service.localVolumes.first(where: mounted.contains) else {
                     continue
                 }
                 service.tie("it shares the volume \(shared) with \(name)")
+                service.set(label: ServiceLabel.projectFollows, to: "true")
                 open.append((service.name, service.localVolumes))
             }
         }

@@ -46,7 +46,10 @@ final class ServiceMapping {
         json["environment"] = keys["environment"]?.mappingTexts(\.asTemplate)
         if keys["logging"].isSet { mapLogging() }
         json["deploy"] = deploy.copy("labels", "endpoint_mode")
-        keys.skip("profiles", "attach", "develop", "env_file", "label_file")
+        for profile in keys["profiles"].texts {
+            extend(label: ServiceLabel.projectProfiles, by: profile)
+        }
+        keys.skip("attach", "develop", "env_file", "label_file")
         for port in keys["expose"].texts { extend(label: ServiceLabel.projectExpose, by: port) }
         if let fault = fullName.nameFault { keys.tell(.refusal, "", fault) }
         if let old, old.stack != shared.project.name {

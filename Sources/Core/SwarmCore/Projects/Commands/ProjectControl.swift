@@ -106,6 +106,13 @@ package struct ProjectControl: Sendable {
                     "\(name) has no replicas; run 'waggle deploy --scale \(name)=1 \(name)'"
                 )
             }
+            if let ended = staysEnded(service) {
+                if ended.hasSucceeded { continue }
+                status.notes.append(
+                    "\(name) has failed or was stopped, and starts only if you name it: 'waggle project start -p \(request.project) \(name)'"
+                )
+                continue
+            }
             var watched = Deploy.Service(name, swarmName: service.name)
             watched.checkSeconds = service.spec.checkSeconds
             status.services.append(watched)
@@ -130,15 +137,16 @@ package struct ProjectControl: Sendable {
         }
     }
 
-    /// A job, or a command that has finished, runs again only if it is named.
+    /// Nil unless the service's command has ended, and this request does not repeat it.
+    private func staysEnded(_ service: Service) -> EndedCommand? {
+        guard !isNamed(service), let ended = EndedCommand(service, in: state) else { return nil }
+        return ended.isOnlyInterrupted ? nil : ended
+    }
+
     private func start(_ service: Service) -> [Command] {
         let resume = Command.setStopped(service.id, false)
-        let ended = state.currentSlots(of: service).filter(RestartRule(service.spec).isOver)
-            .compactMap(\.tasks.last?.value)
         guard service.spec.mode?.isJob == true else {
-            let restarts = ended.contains {
-                isNamed(service) || $0.observed != .complete || $0.outsideStop != nil
-            }
+            let restarts = EndedCommand(service, in: state) != nil && staysEnded(service) == nil
             return [resume] + (restarts ? [.finishDeploy(service.id, restarts: true)] : [])
         }
         guard isNamed(service), state.isAtRest(service),

@@ -15,6 +15,8 @@ package struct VolumeMove: Hashable, Sendable {
     package var until = Timestamp.zero
     /// Set if a project's services go along; `slot` then names the project.
     package var takeOver: TakeOver?
+    /// The services whose command has ended, and that cannot run on the target; they stay behind.
+    package var endedServices: [String] = []
 
     /// A move without volumes.
     package init(id: UInt64, of slot: ServiceSlot, to target: NodeID) {
@@ -32,7 +34,7 @@ extension ClusterState {
     /// The slots that go along, the named one first.
     package func slots(of move: VolumeMove) -> [ServiceSlot] {
         let uses = move.names.flatMap { volumes.uses(of: $0, on: move.source) }.filter {
-            active($0) != nil
+            active($0) != nil && !move.endedServices.contains($0.slot.service)
         }
         let named = move.takeOver?.services.flatMap(slotsWithData) ?? [move.slot]
         return named + Set(uses.map(\.slot)).subtracting(named).sorted()
@@ -100,6 +102,7 @@ extension ClusterState {
         }
         var move = VolumeMove(id: change.id, of: change.slot, to: change.node)
         move.source = source
+        move.endedServices = change.endedServices
         return try completing(move)
     }
 
@@ -118,7 +121,9 @@ extension ClusterState {
         }
         move.generation = move.names.map(volumes.nextGeneration).max() ?? 1
         for name in move.names { try checkNoMove(of: name, on: [source, move.target]) }
-        if let why = obstacle(toCopying: move) ?? obstacle(toFollowing: move) {
+        var untied = self
+        untied.untieFollowers(of: move, Stamp(version: applied, time: .zero))
+        if let why = obstacle(toCopying: move) ?? untied.obstacle(toFollowing: move) {
             throw Rejection(.failedPrecondition, why)
         }
         return move
@@ -216,6 +221,7 @@ extension ClusterState {
         volumes.common.moves[place].until = stamp.time.advanced(by: VolumeMove.lease)
         if change.step == .finish {
             if let takeOver = move.takeOver { moveSpecs(of: takeOver, to: move.target, stamp) }
+            untieFollowers(of: move, stamp)
             moveBindMounts(of: move, stamp)
         }
         if change.step == .finish || change.step == .cancel {
@@ -264,6 +270,8 @@ extension ClusterState {
         (source.isMoved, source.wasLost) = (false, false)
         for record in [source, target] { write(record, stamp) }
         hold(uses, at: target)
+        // The next run of such a service finds the data as a new service would.
+        for use in uses where move.endedServices.contains(use.slot.service) { volumes.remove(use) }
         announce(
             VolumeEvent(
                 kind: .moved,

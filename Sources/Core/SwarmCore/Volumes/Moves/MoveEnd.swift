@@ -111,6 +111,16 @@ package struct MoveEnd: Sendable {
     /// The middle of the name of a volume that has the data which a move has replaced.
     package static let asideInfix = ".replaced-"
 
+    /// The name for the data that is set aside from a volume; `id` is a random number.
+    package static func asideName(of volume: String, id: UInt64) -> String {
+        "\(volume)\(asideInfix)\(String(id, radix: 16).prefix(8))"
+    }
+
+    /// Tells the user where that data is, and how to delete it.
+    static func asideNotice(_ name: String, on hostname: String) -> String {
+        "the earlier data on \(hostname) is in the volume \(name); to delete it, run 'docker volume rm \(name)' there"
+    }
+
     /// Nil before the first request.
     package private(set) var order: Order?
     private var fingerprints: [String: Int] = [:]
@@ -235,11 +245,9 @@ package struct MoveEnd: Sendable {
                     "the volume \(volume.name) has a later mark than the managers know; try again in a minute"
                 )
             }
-            if volume.isEmpty || order.replaces || volume.mark?.kind == .unfinished { continue }
+            if volume.isEmpty || order.replaces || volume.mark?.isBarred == true { continue }
             throw .refused(
-                volume.mark?.kind == .outdated
-                    ? "the volume \(volume.name) has data there, which is outdated; --replace sets it aside"
-                    : "the volume \(volume.name) has data there; --replace sets it aside, and --no-copy starts the task on it"
+                "the volume \(volume.name) has data there; --replace sets it aside, and --no-copy starts the task on it"
             )
         }
     }
@@ -254,12 +262,7 @@ package struct MoveEnd: Sendable {
         }
         for name in names {
             if facts.volumes[name]?.sighting.isEmpty == false {
-                steps.append(
-                    .setAside(
-                        name,
-                        as: "\(name)\(Self.asideInfix)\(String(order.id, radix: 16).prefix(8))"
-                    )
-                )
+                steps.append(.setAside(name, as: Self.asideName(of: name, id: order.id)))
             }
             steps.append(.install(name))
         }

@@ -91,18 +91,11 @@ package struct Mover: Engine, Sendable {
         (self.state, self.replaces) = (state, replaces)
         let isOld = state.rulesVersion < .volumes && change.step == .choose
         if isOld { _ = try state.home(for: HomeChange(.set, change.slot, to: change.node)) }
-        if change.takeOver == nil,
-            let tied = state.service(named: change.slot.service)?.spec.tiedNode, tied != change.node
-        {
-            throw Rejection(
-                .failedPrecondition,
-                "\(change.slot.service) stays on the node that has deployed its project; run 'waggle deploy --take-over' on \(state.hostname(of: change.node)), which has to be a manager"
-            )
-        }
-        let planned = isOld ? state : try state.trying(change)
+        let planned = isOld ? state : try Self.plan(change, in: state)
         move =
             planned.move(change.id) ?? VolumeMove(id: change.id, of: change.slot, to: change.node)
-        let lacks = change.takeOver == nil ? state.lacks(of: change.node, for: change.slot) : []
+        // The plan of a copy has checked that already.
+        let lacks = change.step == .choose ? state.lacks(of: change.node, for: change.slot) : []
         guard lacks.isEmpty else {
             throw Rejection(
                 .failedPrecondition,
@@ -128,6 +121,25 @@ package struct Mover: Engine, Sendable {
             warnOfSplits(in: planned)
         }
         begin(at: now)
+    }
+
+    /// The state after the first entry.
+    private static func plan(
+        _ change: VolumeChange,
+        in state: ClusterState
+    ) throws(Rejection) -> ClusterState {
+        guard change.takeOver == nil, let service = state.service(named: change.slot.service),
+            let tied = service.spec.tiedNode, tied != change.node
+        else { return try state.trying(state.leavingEnded(change)) }
+        if change.step == .begin, state.followsVolume(service),
+            let planned = try? state.trying(state.leavingEnded(change))
+        {
+            return planned
+        }
+        throw Rejection(
+            .failedPrecondition,
+            "\(change.slot.service) stays on the node that has deployed its project; run 'waggle deploy --take-over' on \(state.hostname(of: change.node)), which has to be a manager"
+        )
     }
 
     /// Takes the input, and begins what follows from it.
@@ -284,7 +296,7 @@ package struct Mover: Engine, Sendable {
             }
             say("checked the copy of \(name)")
         case .install:
-            for note in notes { say("the earlier data on \(target) is in the volume \(note)") }
+            for note in notes { say(MoveEnd.asideNotice(String(note), on: target)) }
         case .prepare, .confirm: break
         case .stop, .compare, .start, .log: return
         }
@@ -324,7 +336,10 @@ package struct Mover: Engine, Sendable {
 
     private mutating func propose(_ step: VolumeChange.Step) {
         var change = VolumeChange(step, move.slot, node: move.target, id: move.id)
-        if step == .begin { change.takeOver = move.takeOver }
+        if step == .begin {
+            change.takeOver = move.takeOver
+            change.endedServices = move.endedServices
+        }
         outputs.append(.propose(change))
     }
 
