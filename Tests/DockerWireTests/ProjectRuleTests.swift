@@ -285,7 +285,8 @@ struct ProjectRuleTests {
         arguments: [
             "", "it is external", "it belongs to blog", "the service blog_db mounts it",
             "the container c on b mounts it", "it has a driver or options",
-            "a move has set its data aside", "its owner is not known",
+            "its data was set aside; to delete it, run 'docker volume rm data.replaced-1' there",
+            "its owner is not known",
         ]
     )
     func sweep(reason: String) throws {
@@ -324,6 +325,100 @@ struct ProjectRuleTests {
         ])
         #expect(status.volumes.map(\.description) == (reason == "" ? ["data on b"] : []))
         #expect(status.notes.map { $0.hasSuffix(reason) } == (reason == "" ? [] : [true]))
+    }
+
+    @Test(
+        "down deletes what Compose would, and the volumes in place of anonymous ones",
+        arguments: [
+            ("data", "own", true), ("data", "missing", false), ("data", "external", false),
+            ("data", "inactive", false), ("data", "labelled", true), ("data", "unlabelled", false),
+            ("shop_db-data-1a2b3c4d.1", "missing", true),
+            ("shop_db-data-1a2b3c4d.1", "external", false),
+            ("shop_db-20260101.1", "missing", false), ("shop_pg-data-20260101.1", "missing", false),
+        ]
+    )
+    func sweepByFile(volume: String, kind: String, isDeleted: Bool) throws {
+        var swarm = try swarm()
+        var db = try body("db", in: swarm)
+        db["TaskTemplate"]?["ContainerSpec"]?["Mounts"] = [
+            [
+                "Type": "volume", "Source": .string(volume), "Target": "/data",
+                "VolumeOptions": ["Labels": ["com.docker.stack.namespace": "shop"]],
+            ]
+        ]
+        try swarm.deploy(db)
+        try swarm.run(seconds: 8)
+        var request = ProjectRequest(.down, project: "shop")
+        if !kind.hasSuffix("labelled") {
+            request.file = ProjectRequest.File(
+                services: kind == "inactive" ? [] : ["shop_db"],
+                ownVolumes: ["own", "inactive"].contains(kind) ? [volume] : [],
+                externalVolumes: kind == "external" ? [volume] : []
+            )
+        }
+        var copy = VolumeSweep.Copy(VolumeSighting(volume))
+        copy.isCreated = kind == "labelled"
+        let sweep = VolumeSweep(request, in: swarm.state)
+        let status = sweep.status([try swarm.id("b"): [copy]])
+        #expect(
+            status.volumes.count == (isDeleted ? 1 : 0) && status.notes.count == (isDeleted ? 0 : 1)
+        )
+        // A node that is away matters only for a volume that goes.
+        #expect(request.file == nil || sweep.status([:]).obstacles.isEmpty != isDeleted)
+    }
+
+    @Test(
+        "a command that has ended gets no task from a take-over, a start or a restart, and is no new problem",
+        arguments: ["Replicated", "Global", "ReplicatedJob", "GlobalJob"],
+        [TaskState.complete, .failed]
+    )
+    func ended(mode: String, end: TaskState) throws {
+        var swarm = try swarm()
+        for name in ["b", "c"] { try swarm.describe(name) { $0.level = .current } }
+        let (old, new) = (try swarm.id("b"), try swarm.id("c"))
+        var restore = try body("restore", in: swarm)
+        restore["Mode"] = .object([JSONMember(mode, [:])])
+        restore["TaskTemplate"]?["RestartPolicy"] = ["Condition": "none"]
+        restore["TaskTemplate"]?["Placement"] = ["Constraints": [.string("node.id==\(old)")]]
+        try swarm.deploy(restore)
+        try swarm.run(seconds: 1)
+        let first = try #require(swarm.state.allTasks.first)
+        _ = try swarm.propose([.report(first.id, old, TaskStatus(state: end))])
+        try swarm.run(seconds: 8)
+        func listed() -> Int {
+            swarm.state.shortfalls(at: swarm.state.newestTime.advanced(by: 3_600)).count
+        }
+        let before = listed()
+        func command(_ phase: ProjectRequest.Phase, _ services: [String] = []) throws {
+            var request = ProjectRequest(.restart, project: "shop")
+            (request.phase, request.services) = (phase, services)
+            _ = try swarm.propose(
+                ProjectControl(request, in: swarm.state, on: .none, at: .zero).commands
+            )
+            try swarm.run(seconds: 8)
+        }
+
+        var takeOver = TakeOver()
+        (takeOver.stack, takeOver.oldNode, takeOver.services) = ("shop", "\(old)", ["shop_restore"])
+        var older = swarm.state
+        older.rulesVersion = .stops
+        #expect(
+            (takeOver.repetition(besides: [], in: older) == nil)
+                == (mode == "ReplicatedJob" && end == .complete)
+        )
+        _ = try swarm.propose(
+            [takeOver.change(to: new, id: 1), VolumeChange(.finish, id: 1)].map {
+                .changeVolumes($0)
+            }
+        )
+        try swarm.run(seconds: 8)
+        try command(.stop)
+        try command(.start)
+        #expect(swarm.state.allTasks.map(\.id) == [first.id])
+        #expect(listed() <= before)
+
+        try command(.start, ["restore"])
+        #expect(swarm.state.allTasks.filter { $0.id != first.id }.map(\.node) == [new])
     }
 
     @Test("a removed database stops after its client, and its home stays known")

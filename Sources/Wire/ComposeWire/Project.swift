@@ -1,4 +1,5 @@
 package import JSONWire
+package import SwarmCore
 
 /// A project as `docker compose config --format json` prints it.
 package struct Project: Sendable {
@@ -89,6 +90,17 @@ package struct Project: Sendable {
     /// The volumes that have to exist.
     package var externalVolumes: [String] {
         json["volumes"].members.filter { $0.value["external"].isSet }.map { $0.value["name"].text }
+    }
+
+    /// What `waggle project down --volumes` goes by.
+    package var file: ProjectRequest.File {
+        ProjectRequest.File(
+            services: serviceNames.map(swarmName),
+            ownVolumes: json["volumes"].members.filter { !$0.value["external"].isSet }.map {
+                $0.value["name"].text
+            },
+            externalVolumes: externalVolumes
+        )
     }
 
     private var files: [JSONValue] {

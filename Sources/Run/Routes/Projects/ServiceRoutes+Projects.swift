@@ -24,7 +24,16 @@ extension ServiceRoutes {
                 ]
             }
         case _ where !status.obstacles.isEmpty: break
-        case .remove: commands += state.removalsOfFiles(inStack: request.project)
+        case .remove:
+            commands += state.removalsOfFiles(inStack: request.project)
+            if status.isWaiting { break }
+            let sweep = VolumeSweep(request, in: state)
+            let answers: VolumeSweep.Answers = await manager.ask(
+                sweep.questionsAfterRemoval,
+                about: .sweep,
+                within: \.timeout
+            )
+            sweep.awaitContainers(in: answers, for: &status)
         case .survey, .delete:
             let sweep = VolumeSweep(request, in: state)
             let answers = await manager.carryOut(sweep)

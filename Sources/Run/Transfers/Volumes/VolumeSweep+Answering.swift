@@ -16,10 +16,13 @@ extension VolumeSweep.Question {
             }
             var copy = VolumeSweep.Copy(try await onThread { try volume.sighting() })
             copy.isPlain = volume.isPlain
-            copy.container = users.first {
+            let others = users.filter {
                 $0["Labels"]?[ContainerLabel.task] == nil
                     || $0["Labels"]?[ServiceLabel.stack]?.stringValue != project
-            }.map { String($0["Names"].texts.first?.dropFirst() ?? "") }
+            }
+            copy.container = others.first.map { String($0["Names"].texts.first?.dropFirst() ?? "") }
+            copy.hasTask = others.count < users.count
+            copy.isCreated = isCreated(withLabels: volume.labels)
             if copy.isPlain, deletions.contains(copy.volume) {
                 do throws(EngineFault) {
                     try await engine.delete("/volumes/" + EngineClient.escape(volume.name))

@@ -49,7 +49,10 @@ struct ProjectCommand: ParsableCommand {
         )
 
         @OptionGroup var target: ProjectTarget
-        @Flag(name: [.short, .long], help: "Also delete the project's own volumes on all nodes.")
+        @Flag(
+            name: [.short, .long],
+            help: "Also delete the Compose file's own volumes on all nodes."
+        )
         var volumes = false
         @Flag(name: [.short, .long], help: "Do not ask before volumes are deleted.") var yes = false
 

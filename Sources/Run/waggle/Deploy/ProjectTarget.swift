@@ -16,11 +16,13 @@ struct ProjectTarget: ParsableArguments {
         deletesVolumes: Bool = false,
         asks: Bool = true
     ) async throws {
+        try await DockerEndpoint.check(against: socket)
         let compose = try Compose(options)
-        var request = ProjectRequest(
-            verb,
-            project: try options.projectName ?? compose.project().name
-        )
+        // As Compose does, it reads no file for -p, unless -f names one.
+        let readsFile = options.projectName == nil || deletesVolumes && !options.file.isEmpty
+        let project = readsFile ? try compose.project() : nil
+        var request = ProjectRequest(verb, project: options.projectName ?? project?.name ?? "")
+        request.file = deletesVolumes ? project?.file : nil
         request.folder = options.projectName == nil ? compose.folder : nil
         request.services = services
         request.deletesVolumes = deletesVolumes

@@ -16,6 +16,20 @@ package struct ProjectRequest: Hashable, Sendable, Codable {
         case delete
     }
 
+    /// What the Compose file has with the user's profiles; all have their names in the swarm.
+    package struct File: Hashable, Sendable, Codable {
+        let services: [String]
+        let ownVolumes: [String]
+        let externalVolumes: [String]
+
+        /// Takes only the volumes that these services mount, as Compose does.
+        package init(services: [String], ownVolumes: [String], externalVolumes: [String]) {
+            self.services = services
+            self.ownVolumes = ownVolumes
+            self.externalVolumes = externalVolumes
+        }
+    }
+
     package let verb: Verb
     package let project: String
     /// The names that the user has typed; none for all.
@@ -23,6 +37,10 @@ package struct ProjectRequest: Hashable, Sendable, Codable {
     /// Where the project was found; nil if the user has named it.
     package var folder: String?
     package var deletesVolumes = false
+    /// For `deletesVolumes`; nil if the user has only named the project, and from an older command.
+    package var file: File?
+    /// The `ProjectStatus.heldVolumes` of the survey, since their services are gone at the deletion.
+    var heldVolumes: [String: String]?
     package internal(set) var phase = Phase.find
     /// Those that the user has confirmed.
     var volumes: [ProjectStatus.Volume] = []
@@ -39,6 +57,7 @@ package struct ProjectRequest: Hashable, Sendable, Codable {
             var next = self
             next.phase = phase
             next.volumes = status.volumes
+            next.heldVolumes = status.heldVolumes
             return .ask(next)
         }
         return switch (phase, verb) {
@@ -71,11 +90,21 @@ package struct ProjectStatus: Hashable, Sendable, Codable {
     var services: [Deploy.Service] = []
     /// The copies to delete.
     var volumes: [Volume] = []
+    /// The volumes that a service outside the Compose file mounts, each with its name.
+    ///
+    /// An older manager leaves it out of a survey. It would also delete volumes that the file does not have.
+    var heldVolumes: [String: String]?
     /// A few words for each service or volume.
     var progress: [String: String] = [:]
     /// Whether the phase has to be repeated.
-    var isWaiting = false
+    package internal(set) var isWaiting = false
     var notes: [String] = []
     /// Why the command cannot succeed.
     package var obstacles: [String] = []
+
+    /// The status of a step that is done, unless it has obstacles.
+    package init(notes: [String] = [], obstacles: [String] = []) {
+        self.notes = notes
+        self.obstacles = obstacles
+    }
 }

@@ -1,6 +1,9 @@
 import Base
 
 /// Decides which volumes `waggle project down --volumes` deletes, by the records and by what nodes find.
+///
+/// It deletes no named volume that `docker compose down -v` would keep: with a Compose file only
+/// those of its active services, and with only a project's name those that have the project's label.
 package struct VolumeSweep: Sendable {
     /// A node deletes what it is told to, and then lists what it has.
     package struct Question: Hashable, Sendable, Codable {
@@ -15,7 +18,12 @@ package struct VolumeSweep: Sendable {
         /// Whether the node has to list a volume.
         package func concerns(_ name: String, labels: [String: String]) -> Bool {
             names.contains { name == $0 || name.hasPrefix($0 + MoveEnd.asideInfix) }
-                || labels[ServiceLabel.stack] == project || labels[ComposeLabel.project] == project
+                || isCreated(withLabels: labels)
+        }
+
+        /// Whether a volume's labels say that the project has created it.
+        package func isCreated(withLabels labels: [String: String]) -> Bool {
+            labels[ServiceLabel.stack] == project || labels[ComposeLabel.project] == project
         }
     }
 
@@ -26,6 +34,10 @@ package struct VolumeSweep: Sendable {
         package var isPlain = true
         /// A container that mounts it, running or not, and is no task of the project.
         package var container: String?
+        /// Whether the container of one of the project's tasks mounts it; nil from an older node.
+        package var hasTask: Bool?
+        /// Whether it has the project's label; nil from an older node.
+        package var isCreated: Bool?
         /// Why the engine has not deleted it.
         package var failure: String?
 
@@ -41,22 +53,35 @@ package struct VolumeSweep: Sendable {
     private let services: [Service]
     /// The project's homes, and the other copies of their data.
     private let own: [VolumeRecord]
+    /// See `ProjectStatus.heldVolumes`.
+    private let held: [String: String]
 
-    /// For the phases `survey` and `delete`.
+    /// For the phases `survey`, `remove` and `delete`.
     package init(_ request: ProjectRequest, in state: ClusterState) {
         self.request = request
         self.state = state
         services = state.services(inStack: request.project).map(\.value)
-        own = state.volumes.allRecords.filter { record in
-            if record.mark.kind == .remote { return false }
-            let home =
-                record.isOwned
-                ? nil
-                : state.volumes.records(of: record.name).first {
-                    $0.isOwned && $0.mark.data == record.mark.data
-                }
-            return (home ?? record).projects.owner == request.project
+        own = state.volumes.allRecords.filter {
+            $0.mark.kind != .remote && Self.projects(of: $0, in: state).owner == request.project
         }
+        // Compose leaves their containers, so their volumes are still in use.
+        var held = request.heldVolumes ?? [:]
+        for service in services where request.file?.services.contains(service.name) == false {
+            for name in LocalMounts(service.spec).volumes {
+                held[name] = service.spec.annotations.composeName
+            }
+        }
+        self.held = held
+    }
+
+    /// A copy belongs to the projects of its home.
+    private static func projects(of record: VolumeRecord, in state: ClusterState) -> VolumeProjects
+    {
+        if record.isOwned { return record.projects }
+        let home = state.volumes.records(of: record.name).first {
+            $0.isOwned && $0.mark.data == record.mark.data
+        }
+        return (home ?? record).projects
     }
 
     private var mounts: [Mount] { services.flatMap { $0.spec.task.container?.mounts ?? [] } }
@@ -76,6 +101,21 @@ package struct VolumeSweep: Sendable {
         )
     }
 
+    /// The questions for the nodes on which a container may still mount one of the project's volumes.
+    package var questionsAfterRemoval: [NodeID: Question] {
+        questions.filter { node, question in
+            question.names.contains { state.volumes[$0, node] != nil }
+        }
+    }
+
+    /// Lets `down` wait for these containers, so that a volume can be deleted as soon as it returns.
+    package func awaitContainers(in answers: Answers, for status: inout ProjectStatus) {
+        status.isWaiting = answers.values.contains { $0.contains { $0.hasTask == true } }
+        status.notes += questionsAfterRemoval.keys.sorted().filter { answers[$0] == nil }.map {
+            "\(state.hostname(of: $0)) has not said whether it has removed the project's containers"
+        }
+    }
+
     /// What to ask them next; nothing unless the user has confirmed all that is left.
     package func deletions(after answers: Answers) -> [NodeID: Question] {
         let status = status(answers)
@@ -93,7 +133,7 @@ package struct VolumeSweep: Sendable {
     package func commands(after answers: Answers) -> [Command] {
         guard request.phase == .delete, services.isEmpty else { return [] }
         let left = own.filter { record in
-            otherService(mounting: record.name) != nil
+            otherService(mounting: record.name) != nil || reasonOfFile(toKeep: record.name) != nil
                 || state.node(record.node) != nil
                     && answers[record.node]?.contains { $0.volume.name == record.name } != false
         }.map(\.name)
@@ -107,6 +147,7 @@ package struct VolumeSweep: Sendable {
     /// What is to be deleted, and what stays.
     package func status(_ answers: Answers) -> ProjectStatus {
         var status = ProjectStatus()
+        status.heldVolumes = held
         for volume in request.volumes
         where NodeID(volume.node).flatMap({ answers[$0] })?.contains(where: {
             $0.volume.name == volume.name
@@ -139,7 +180,17 @@ package struct VolumeSweep: Sendable {
         }
         status.notes += Set(mounts.filter { $0.kind == .bind && !$0.isReadOnly }.map(\.source))
             .sorted().map { "\($0) stays, since it is no volume" }
-        status.obstacles += own.compactMap { obstacle(to: $0, answers) }
+        for record in own {
+            guard let reason = reasonOfFile(toKeep: record.name) else {
+                status.obstacles += [obstacle(to: record, answers)].compactMap(\.self)
+                continue
+            }
+            if state.node(record.node) != nil, answers[record.node] == nil {
+                status.notes.append(
+                    "the volume \(volume(record.name, on: record.node)) stays, since \(reason)"
+                )
+            }
+        }
         if request.phase == .delete, !services.isEmpty {
             status.obstacles.append("\(request.project) was deployed again meanwhile")
         }
@@ -168,15 +219,26 @@ package struct VolumeSweep: Sendable {
         let records = own.filter { $0.name == name }
         guard copy.isPlain else { return "it has a driver or options" }
         guard let record = records.first(where: { $0.node == node }) else {
-            let projects = state.volumes[name, node]?.projects ?? VolumeProjects()
+            let projects =
+                state.volumes[name, node].map { Self.projects(of: $0, in: state) }
+                ?? VolumeProjects()
             if projects.external.contains(request.project)
+                || request.file?.externalVolumes.contains(name) == true
                 || services.contains(where: { $0.spec.isExternal(name) })
             {
                 return "it is external"
             }
-            if name.contains(MoveEnd.asideInfix) { return "a move has set its data aside" }
+            if name.contains(MoveEnd.asideInfix) {
+                return "its data was set aside; to delete it, run 'docker volume rm \(name)' there"
+            }
             return projects.owner == ""
                 ? "its owner is not known" : "it belongs to \(projects.owner)"
+        }
+        if let reason = reasonOfFile(toKeep: name) { return reason }
+        if request.file == nil, request.folder == nil,
+            records.contains(where: { $0.isOwned && found($0, in: answers)?.isCreated == false })
+        {
+            return "the project has not created it; without -p, its Compose file decides"
         }
         if case .differs(let how) = record.claim.verdict(on: copy.volume), !copy.volume.isEmpty,
             copy.volume.mark?.data != record.mark.data
@@ -186,10 +248,37 @@ package struct VolumeSweep: Sendable {
         if let service = otherService(mounting: name) { return "the service \(service) mounts it" }
         // Without its home, an outdated copy would keep the next deploy waiting.
         return records.lazy.compactMap { record in
-            answers[record.node]?.first { $0.volume.name == name }?.container.map {
+            found(record, in: answers)?.container.map {
                 "the container \($0) on \(record.hostname) mounts it"
             }
         }.first
+    }
+
+    private func found(_ record: VolumeRecord, in answers: Answers) -> Copy? {
+        answers[record.node]?.first { $0.volume.name == record.name }
+    }
+
+    /// Why Compose would keep a volume of the project, by its file.
+    private func reasonOfFile(toKeep name: String) -> String? {
+        guard let file = request.file else { return nil }
+        if file.externalVolumes.contains(name) { return "it is external" }
+        guard file.ownVolumes.contains(name) else {
+            return isAnonymous(name) ? nil : "no active service of the Compose file mounts it"
+        }
+        return held[name].map {
+            "the service \($0) mounts it, and is not active in the Compose file"
+        }
+    }
+
+    /// Whether a deploy has created it in place of an anonymous volume, as `SERVICE-PATH-DIGEST.SLOT`.
+    private func isAnonymous(_ name: String) -> Bool {
+        state.volumes.services(using: name).contains { service in
+            guard name.hasPrefix(service + "-") else { return false }
+            let words = name.dropFirst(service.count).split(separator: "-")
+            let end = words.last?.split(separator: ".") ?? []
+            return words.count > 1 && end.count == 2 && UInt32(end[0], radix: 16) != nil
+                && UInt64(end[1]) != nil
+        }
     }
 
     private func otherService(mounting volume: String) -> String? {
