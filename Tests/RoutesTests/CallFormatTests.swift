@@ -17,6 +17,8 @@ struct CallFormatTests {
         "explained": LocalResolvers.Explained.self, "doctor-ready": NodeExaminer.Ready.self,
         "doctor-order": NodeExaminer.Order.self, "examination": Examination.self,
         "inspection": DataInspection.self, "inspection-answer": DataInspection.Answer.self,
+        "reset": VolumeReset.Question.self, "reset-answer": VolumeReset.Answer.self,
+        "sweep-copy": VolumeSweep.Copy.self, "project-request": ProjectRequest.self,
     ]
 
     private func sorted(_ json: [UInt8]) throws -> String {
@@ -37,6 +39,14 @@ struct CallFormatTests {
             let written = try type.init(callBytes: bytes).callBytes
             #expect(try sorted(written) == sorted(bytes))
         }
+    }
+
+    @Test("the stored deletions of volumes are read")
+    func deletions() {
+        let folder = URL(filePath: #filePath).deletingLastPathComponent()
+            .appending(path: "../../fixtures/state/21")
+        let home = VolumeReset.Deletion("shop_data", VolumeMark(data: 7, generation: 2))
+        #expect(DeletedVolumes(in: folder.path).all == [home])
     }
 
     @Test("a volume has the checksum that the other end of a move computes")

@@ -2,6 +2,7 @@ import DockerWire
 import Agent
 import ClusterPort
 package import NodeRuntime
+import NodeStore
 import SwarmCore
 import Transfers
 
@@ -10,6 +11,8 @@ extension NodeRuntime {
     package func serveCalls() {
         driver.calls.serve { [weak self] in try await self?.answer($0, $1) }
     }
+
+    var deletedVolumes: DeletedVolumes { DeletedVolumes(in: settings.folder.path) }
 
     private func answer(_ call: IncomingCall, _ request: CallRequest) async throws {
         switch request {
@@ -39,6 +42,13 @@ extension NodeRuntime {
             try await call.accept()
             let question: VolumeSweep.Question = try await call.readMessage()
             try await call.writeMessage(try await question.answer(by: engine))
+        case .node(_, .reset):
+            let (parts, engine) = try connectedParts()
+            try await call.accept()
+            let question: VolumeReset.Question = try await call.readMessage()
+            try await call.writeMessage(
+                try await question.answer(by: engine, parts.volumes, deletedVolumes)
+            )
         case .node(_, .listeners):
             try await call.accept()
             try await call.writeMessage(await closedPorts(ofStack: try await call.readMessage()))

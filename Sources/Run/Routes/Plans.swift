@@ -54,6 +54,8 @@ package final class Plans: Sendable {
             query.contains { $0.name == name && $0.value == "true" }
         }
         let time = plan.before.calendar.time(at: .now)
+        var reset = VolumeReset(before: plan.before, after: plan.store.state)
+        if isSet("deploy") { reset.replies = await swarm.manager?.ask(reset.questions) ?? [:] }
         let check =
             !isSet("deploy")
             ? nil
@@ -63,6 +65,7 @@ package final class Plans: Sendable {
                 on: await swarm.node().id ?? .none,
                 takesOver: isSet("takeOver"),
                 acceptsDifference: isSet("accept"),
+                reset: reset,
                 at: time
             )
         let (before, after) = check?.planned ?? (plan.before, plan.store.state)

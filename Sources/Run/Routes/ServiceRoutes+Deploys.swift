@@ -45,6 +45,27 @@ extension ServiceRoutes {
         }
     }
 
+    /// Carries out a `VolumeReset` for the names in the body, and returns a `ProjectStatus`.
+    package func resetVolumes(_ body: [UInt8]) async throws -> JSONValue {
+        guard let names = try? [String](callBytes: body) else {
+            throw DockerFault(400, "expected the names of volumes")
+        }
+        var reset = VolumeReset(names, in: try await state(isWriting: true))
+        guard let manager = swarm.manager else { throw DockerFault.noLeader }
+        reset.replies = await manager.ask(reset.questions)
+        if reset.refusals.isEmpty { reset.replies.merge(await manager.ask(reset.asides)) { $1 } }
+        let status = ProjectStatus(notes: reset.asideNotes, obstacles: reset.failures)
+        if status.obstacles.isEmpty {
+            let outcomes = try await manager.propose(reset.commands, mayUseReservedDisk: true)
+            if let rejection = outcomes.compactMap(\.rejection).first {
+                throw DockerFault(503, rejection.message)
+            }
+            // A deletion that a node still remembers matches no home any more.
+            _ = await manager.ask(reset.settlements)
+        }
+        return try JSONValue(parsing: status.callBytes)
+    }
+
     /// The settings of this manager's engine that Compose would get from it.
     package func engineDefaults() async throws -> JSONValue {
         try await swarm.node().checkManager()

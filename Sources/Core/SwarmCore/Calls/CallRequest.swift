@@ -44,6 +44,8 @@ package enum CallRequest: Hashable, Sendable {
         case sweep = 9
         /// The published ports of a stack's tasks that nothing listens on.
         case listeners = 10
+        /// A question of a `VolumeReset`.
+        case reset = 11
     }
 
     /// The node that has to answer; nil for a task without one.

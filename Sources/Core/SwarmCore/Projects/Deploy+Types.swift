@@ -50,6 +50,8 @@ extension Deploy {
         /// Remove and write on a copy of the state, since a real write would stop halfway at a refusal.
         case plan(withLogin: Bool)
         case createFolders
+        /// Carry out a `VolumeReset`; its result is a `ProjectStatus`.
+        case reset([String])
         case takeOver(TakeOver)
         case remove([String])
         /// Run `docker stack deploy`, without the services of these names in the project.

@@ -3,7 +3,7 @@ import DequeModule
 
 /// The steps of `waggle deploy` once it has its images, and those of `waggle project`.
 ///
-///     plan → create folders → take over → remove orphans → write → finish → watch
+///     plan → create folders → reset → take over → remove orphans → write → finish → watch
 ///     find → stop → start → watch
 ///     find → survey → confirm → stop → remove → delete
 ///
@@ -59,7 +59,13 @@ package struct Deploy: Engine, Sendable {
             take(findings, unplaced, withLogin: step == .plan(withLogin: true))
         case .watched(let rollouts): take(rollouts, at: now)
         case .answered(let status):
-            if case .ask(let request) = step { take(status, for: request, at: now) }
+            if case .ask(let request) = step {
+                take(status, for: request, at: now)
+            } else {
+                outputs += status.notes.map { .note($0) }
+                status.obstacles.isEmpty
+                    ? advance() : end(.stopped(status.obstacles.joined(separator: "\n")))
+            }
         case .done:
             if case .remove(let names) = step { outputs += names.map { .say("\($0): removed") } }
             advance()
@@ -149,6 +155,7 @@ package struct Deploy: Engine, Sendable {
         }
         guard refusals.isEmpty else { return end(.refused(refusals)) }
         steps.append(.createFolders)
+        if let names = findings.resets { steps.append(.reset(names)) }
         if let takeOver = findings.takeOver { steps.append(.takeOver(takeOver)) }
         // A renamed service needs the ports of its predecessor.
         if !orphans.isEmpty { steps.append(.remove(orphans)) }

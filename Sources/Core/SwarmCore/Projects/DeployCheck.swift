@@ -10,6 +10,8 @@ package struct DeployCheck: Sendable {
         package var busyJobs: [String] = []
         /// What has to move before the services are written.
         package var takeOver: TakeOver?
+        /// The volumes of a `VolumeReset`; nil if no user has deleted a copy of one.
+        package var resets: [String]?
         /// That of the state before the plan.
         package var version: UInt64 = 0
     }
@@ -29,26 +31,31 @@ package struct DeployCheck: Sendable {
     private var restored: [String] = []
 
     /// `acceptsDifference`: whether the services may go on with whatever data this `node` has.
+    ///
+    /// `reset`: with the nodes' answers.
     package init(
         before: ClusterState,
         after: ClusterState,
         on node: NodeID,
         takesOver: Bool,
         acceptsDifference: Bool,
+        reset: VolumeReset? = nil,
         at time: Timestamp
     ) {
+        let before = reset?.applied(to: before) ?? before
+        let after = reset?.applied(to: after) ?? after
         state = before
         self.node = node
         planned = (before, after)
-        written = after.allServices.filter {
-            !$0.isPendingDelete && $0.spec.annotations.isProject && $0.meta.version > before.applied
-        }
-        .sorted { $0.name < $1.name }
+        written = after.projectServices(writtenSince: before.applied)
+        known.refusals = reset?.refusals ?? []
+        known.resets = reset?.hasWork == true ? reset?.names : nil
         known.version = before.applied.raw
         known.notes = [ProjectDefaults.note(for: written, after: before)].compactMap(\.self)
         known.notes += written.filter(\.isStopped).map {
             "\($0.spec.annotations.composeName) is stopped, and a deploy starts it"
         }
+        known.notes += reset?.notes(on: node) ?? []
         known.busyJobs = before.rollouts(
             ofStack: written.first?.spec.annotations.stack ?? "",
             at: time

@@ -104,6 +104,13 @@ extension ClusterState {
         services(inStack: project).map(\.value).filter(\.isOfProject)
     }
 
+    /// The services of projects that were written after a version, by name.
+    func projectServices(writtenSince version: Version) -> [Service] {
+        allServices.filter { $0.isOfProject && $0.meta.version > version }.sorted {
+            $0.name < $1.name
+        }
+    }
+
     /// The names of all such stacks.
     package var projects: [String] {
         Set(services.filter(\.value.value.isOfProject).map(\.value.value.spec.annotations.stack))

@@ -26,6 +26,13 @@ extension [ProjectVolume] {
         }
     }
 
+    /// What a node has to remember once it has deleted its copy by name; nil if no deploy will ask.
+    package func deletion(of copy: VolumeSighting, on node: NodeID) -> VolumeReset.Deletion? {
+        // The first task may have ended before the home got its mark.
+        let mark = copy.mark ?? first { $0.node == node }?.mark
+        return mark == nil && isEmpty ? nil : VolumeReset.Deletion(copy.name, mark ?? VolumeMark())
+    }
+
     /// Why a new container must not mount a node's copy, which is nil if the node has none.
     package func refusalToMount(
         _ copy: VolumeSighting?,

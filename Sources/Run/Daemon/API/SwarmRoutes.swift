@@ -106,6 +106,8 @@ struct SwarmRoutes: Sendable {
         case ("deploys/finish", "POST"):
             try await ServiceRoutes(swarm: swarm).finishDeploy(request.body)
             return .done
+        case ("deploys/reset", "POST"):
+            return .json(try await ServiceRoutes(swarm: swarm).resetVolumes(request.body))
         case ("deploys/defaults", "GET"):
             return .json(try await ServiceRoutes(swarm: swarm).engineDefaults())
         case ("projects", "POST"):
@@ -147,7 +149,7 @@ struct SwarmRoutes: Sendable {
             return RouteError.method(request.method, allowed: ["GET", "HEAD"]).response
         case ("restore", _), ("reconnect", _), ("jobs/run", _), ("rebalance", _),
             ("volumes/move", _), ("volumes/accept", _), ("volumes/unpin", _), ("query", _),
-            ("deploys/finish", _), ("deploys/take-over", _), ("projects", _):
+            ("deploys/finish", _), ("deploys/take-over", _), ("deploys/reset", _), ("projects", _):
             return RouteError.method(request.method, allowed: ["POST"]).response
         default: return RouteError.notFound(request.path).response
         }

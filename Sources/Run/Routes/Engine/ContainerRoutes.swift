@@ -103,8 +103,7 @@ final class ContainerRoutes: Sendable {
         case .diskUsage: return await usage(request, proxy)
         case .pruneVolumes: return try await swarm.pruneVolumes(request)
         case .removeVolume(let name):
-            try await VolumeGuard(swarm: swarm, proxy: proxy).checkRemoval(of: name)
-            return nil
+            return try await VolumeGuard(swarm: swarm, proxy: proxy).remove(name, by: request)
         case .image(.prune): return try await swarm.pruneImages(request, proxy)
         case .pruneContainers: return try await proxy.prune(request.docker)
         case .createContainer:

@@ -1,6 +1,7 @@
 import Agent
 import DockerWire
 import JSONWire
+import Logging
 import Node
 import NodeRuntime
 import SwarmCore
@@ -10,25 +11,42 @@ import Waiting
 /// Refuses the requests for the engine that would lose or hide the data of a project's volume.
 struct VolumeGuard {
     private static let composeProject = "com.docker.compose.project"
+    /// The engine deletes a volume's files one by one.
+    private static let removalTimeout = Duration.seconds(24 * 3_600)
 
     let swarm: NodeRuntime
     let proxy: EngineProxy
 
     private var node: NodeID { swarm.member?.id ?? .none }
 
-    /// Compose takes the status 409 for a volume in use, and goes on.
-    func checkRemoval(of name: String) async throws {
+    /// Answers `docker volume rm` if a deploy has to learn of it; nil if the engine answers alone.
+    ///
+    /// A refusal has the status 403, since Compose takes 409 for a volume in use, and goes on.
+    func remove(_ name: String, by request: ClientRequest) async throws -> DockerReply? {
         var meant = try await volume(named: name).map { [$0] } ?? []
         // podman also takes the beginning of a name.
         if meant.isEmpty, let engine = swarm.parts?.agent?.engine, engine.isPodman {
             meant = try await engine.volumes().filter { $0.name.hasPrefix(name) }
         }
+        var deletion: VolumeReset.Deletion?
         for volume in meant {
             let copy = await onThread { try? volume.sighting() }
-            if let why = homes(of: volume.name).refusalToDelete(copy, on: node) {
-                throw DockerFault(403, why)
-            }
+            let homes = homes(of: volume.name)
+            if let why = homes.refusalToDelete(copy, on: node) { throw DockerFault(403, why) }
+            deletion = copy.flatMap { homes.deletion(of: $0, on: node) }
         }
+        guard let deletion, meant.count == 1, swarm.member != nil else { return nil }
+        let reply = await proxy.send(request, within: Self.removalTimeout)
+        guard reply.status == 204 else { return reply }
+        do {
+            try await onThread { [swarm] in try swarm.deletedVolumes.add(deletion) }
+        } catch {
+            swarm.logger.warning(
+                "cannot store that a volume was deleted, so its next task waits for 'waggle volume accept'",
+                metadata: ["volume": "\(deletion.name)", "error": "\(error)"]
+            )
+        }
+        return reply
     }
 
     /// Checks the body of `POST /containers/create`.

@@ -72,7 +72,17 @@ package struct LocalVolume: Sendable {
     }
 
     func write(_ mark: VolumeMark) throws {
-        // A move that has ended between its two renames has left no contents.
+        try restoreDirectory()
+        try DurableFile.replace(markPath, with: mark.callBytes + [0x0a])
+    }
+
+    func removeMark() throws {
+        try restoreDirectory()
+        try FileManager.default.removeItem(atPath: markPath)
+    }
+
+    /// A volume has no `_data` right after that was set aside.
+    private func restoreDirectory() throws {
         if !FileManager.default.fileExists(atPath: path) {
             try FileManager.default.createDirectory(
                 atPath: path,
@@ -80,7 +90,6 @@ package struct LocalVolume: Sendable {
                 attributes: [.posixPermissions: 0o755]
             )
         }
-        try DurableFile.replace(markPath, with: mark.callBytes + [0x0a])
     }
 
     // MARK: Copies
@@ -151,6 +160,15 @@ extension EngineClient {
             "/volumes/create",
             ["Name": .string(name), "Labels": .object(labels.map { JSONMember($0, .string($1)) })]
         )
+    }
+
+    /// Renames the contents of a volume into a new one.
+    func setAside(_ old: LocalVolume, as name: String) async throws {
+        try await createVolume(name, labels: [:])
+        guard let new = try await volume(name) else {
+            throw CallFailure.refused("the engine has not created the volume \(name)")
+        }
+        try await onThread { try FileTree.move(old.path, to: new.path) }
     }
 
     /// The running containers that mount a volume, each with the id of its task.

@@ -99,9 +99,7 @@ struct MoveCall {
             let volume = try await volume(name)
             try await onThread { try volume.write(mark) }
         case .setAside(let name, let new):
-            try await engine.createVolume(new, labels: [:])
-            let (from, to) = (try await volume(name).path, try await volume(new).path)
-            try await onThread { try FileTree.move(from, to: to) }
+            try await engine.setAside(try await volume(name), as: new)
         case .install(let name):
             let (volume, id) = (try await volume(name), id)
             // The kernel replaces only empty directories, so no data is overwritten.

@@ -51,6 +51,13 @@ struct DeployDriver {
         switch step {
         case .plan: return try planned()
         case .createFolders: try deploy.createFolders()
+        case .reset(let names):
+            let reply = try await deploy.daemon.send(
+                "POST",
+                ["swarm", "deploys", "reset"],
+                body: names.callBytes
+            )
+            return .answered(try ProjectStatus(callBytes: reply.body))
         case .takeOver(let takeOver):
             try await daemon.followMove(
                 ["deploys", "take-over"],

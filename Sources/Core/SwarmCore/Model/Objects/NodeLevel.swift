@@ -24,7 +24,9 @@ package struct NodeLevel: Hashable, Comparable, Sendable {
     package static let routers = NodeLevel(9)
     /// Answers to a `VolumeSweep`, `docker stats` for managers, and the checks of tasks' ports and names.
     package static let sweeps = NodeLevel(10)
-    package static let current = sweeps
+    /// Answers to a `VolumeReset`.
+    package static let resets = NodeLevel(11)
+    package static let current = resets
 
     package var number: UInt32
 
