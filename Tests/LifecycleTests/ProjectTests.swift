@@ -40,6 +40,38 @@ struct ProjectTests {
         ] { #expect(figures[name] ?? 0 > 0, "\(name)") }
     }
 
+    private func edited(_ seed: UInt64, defect: SwarmDefect? = nil) -> SwarmWorld {
+        let world = world(seed, defect: defect)
+        world.extras.project.hasCommands = true
+        world.extras.project.edits = ProjectEdits(
+            isRestoreJob: seed % 3 == 0,
+            restoreStatus: Int32(seed % 2)
+        )
+        return world
+    }
+
+    @Test(
+        "no restore runs again unnamed, and no volume goes that Compose would keep, whatever is edited"
+    )
+    func edits() {
+        let figures = SwarmWorld.run(Seeds.of(1...60, atLeast: 12).map { edited($0) })
+        for name in [
+            "restores", "take-overs beside an ended restore", "restart", "deleted volumes",
+            "resets",
+        ] { #expect(figures[name] ?? 0 > 0, "\(name)") }
+    }
+
+    @Test(
+        "seeds find a command that runs or deletes more than Compose",
+        arguments: [
+            (SwarmDefect.unreadFile, "which Compose keeps", 10),
+            (.unnamedStart, "without being named", 1),
+        ]
+    )
+    func plantedWithEdits(defect: SwarmDefect, text: String, seed: Int) {
+        #expect(SwarmWorld.finds(text, first: seed) { edited($0, defect: defect).afterRun() })
+    }
+
     @Test(
         "after a failed migration, the last version outlasts reboots and a rollback",
         arguments: [2_000, 40_000] as [UInt64]

@@ -13,6 +13,8 @@ struct ModelVolumes {
     var tasks: [TaskID: SwarmTask] = [:]
     /// The volumes that a move is installing.
     var locked: Set<String> = []
+    /// The copies that users have deleted by name.
+    var deletions: [VolumeReset.Deletion] = []
     /// The running containers that are no tasks.
     var containers: [WritingContainer] = []
 

@@ -20,16 +20,23 @@ extension SwarmWorld {
         if extras.project.stopped.contains(task.serviceSlot.service) {
             fail("\(task.displayName) starts although it is stopped")
         }
+        if task.serviceSlot.service == ProjectEdits.restore { return runRestore(task, on: index) }
         guard let name = task.mounts.last?.source else { return migrate(task, on: index) }
         if lacksRows(of: name, on: machine) {
             fail("\(task.displayName) starts without rows of \(name)")
         }
-        if extras.data.rows[name] == nil, index != 0 {
+        if name.hasPrefix("keys"), extras.data.rows[name] == [],
+            machine.engine.volumes.all[name]?.rows.isEmpty == false
+        {
+            fail("\(task.displayName) starts with deleted rows of \(name)")
+        }
+        if extras.data.rows[name] == nil, index != 0, name != "keys17" {
             fail("\(name) begins on another node than the deploying one")
         }
         let mayShare = name == "media" || name == SwarmProject.folder
         let others = machine.users(of: name).filter {
-            $0.id != task.id && !(mayShare && $0.service == task.service)
+            $0.id != task.id && $0.serviceSlot.service != ProjectEdits.restore
+                && !(mayShare && $0.service == task.service)
         }
         if !others.isEmpty
             || machine.engine.volumes.containers.contains(where: { $0.sources == [name] })

@@ -44,7 +44,9 @@ extension SwarmWorld {
     var missing: String? {
         let running = machines.filter { $0.isReachable && $0.isDaemonUp }.map(\.engine.running)
         for service in state.allServices {
-            guard case .replicated(let replicas) = service.spec.mode else { continue }
+            guard case .replicated(let replicas) = service.spec.mode,
+                service.name != ProjectEdits.restore
+            else { continue }
             let count = state.tasks(of: service.id).count { task in
                 task.observed == .running && task.desired == .running
                     && running.contains { $0.contains(task.id) }

@@ -77,6 +77,10 @@ enum SwarmDefect {
     case unconfirmedSource
     /// A take-over takes all folders for equal.
     case uncomparedFolder
+    /// `waggle project start` takes each service for named.
+    case unnamedStart
+    /// `down --volumes` ignores the Compose file.
+    case unreadFile
     /// `docker service scale` is never refused.
     case uncheckedScale
     /// A deploy does not tag the manager's build.

@@ -13,6 +13,9 @@ final class SwarmDeploy {
     let start: Moment
     /// Set for `waggle project`.
     var request: ProjectRequest?
+    /// That of the deployed restore, when `down` has looked for volumes.
+    var restoreVolume: String?
+    var afterSuccess: ((SwarmWorld) -> Void)?
 
     init(
         _ specs: [ServiceSpec],
@@ -54,6 +57,7 @@ extension SwarmWorld {
                 extras.project.deploy = nil
                 if let request = deploy.request {
                     check(outcome, of: request)
+                    if case .deployed = outcome { deploy.afterSuccess?(self) }
                 } else {
                     follow(outcome, of: deploy)
                 }
@@ -85,6 +89,7 @@ extension SwarmWorld {
         case .plan: plan(deploy, on: node, in: state, then: then)
         case .createFolders, .confirm: then(.done)
         case .ask(let request): answer(request, deploy, on: node, in: state, then: then)
+        case .reset(let names): reset(names, deploy, in: state, then: then)
         case .takeOver(let takeOver):
             begin(takeOver.change(to: node, id: generator.next()), deploy, then: then)
         case .remove(let names): send(removals(of: names), deploy, then: then)
@@ -132,12 +137,15 @@ extension SwarmWorld {
         var store = ClusterStore(state)
         let stamp = Stamp(version: Version(state.applied.raw + 1), time: .zero)
         _ = try? store.apply(removals(of: deploy.orphans) + deploy.specs.map(writing), at: stamp)
+        var reset = VolumeReset(before: state, after: store.state)
+        reset.replies = ask(reset.questions, by: deploy.manager)
         let check = DeployCheck(
             before: state,
             after: store.state,
             on: node,
             takesOver: true,
             acceptsDifference: false,
+            reset: reset,
             at: .zero
         )
         inspect(check.questions, by: deploy.manager) {

@@ -19,7 +19,23 @@ extension SwarmWorld {
         if verb == .start || verb == .restart {
             extras.project.stopped.subtract(names(in: request))
         }
+        if request.deletesVolumes, let edits = extras.project.edits {
+            request.file = edits.file(
+                withProfile: generator.isLucky(percent: 30),
+                web: extras.project.web
+            )
+        }
+        command(request, by: manager)
+    }
+
+    func command(
+        _ request: ProjectRequest,
+        by manager: SwarmManager? = nil,
+        then: ((SwarmWorld) -> Void)? = nil
+    ) {
+        guard let manager = manager ?? generator.pick(current.filter(\.isUp)) else { return }
         let deploy = SwarmDeploy([], orphans: [], on: owner, by: manager, at: now)
+        deploy.afterSuccess = then
         deploy.engine = Deploy(request)
         deploy.request = request
         note("the operator: \(request)")
@@ -41,12 +57,22 @@ extension SwarmWorld {
         in state: ClusterState,
         then: @escaping (Deploy.Input) -> Void
     ) {
+        var request = request
+        if plan.defect == .unreadFile { request.file = nil }
+        if plan.defect == .unnamedStart, request.phase == .start, request.services.isEmpty {
+            request.services = state.services(ofProject: "shop").map(\.spec.annotations.composeName)
+        }
         let control = ProjectControl(request, in: state, on: node, at: time(at: deploy.manager))
         var (status, commands) = (control.status, control.commands)
         if status.obstacles.isEmpty, [.survey, .delete].contains(request.phase) {
+            if request.phase == .survey {
+                deploy.restoreVolume =
+                    state.service(named: ProjectEdits.restore)?.spec.task.container?.mounts.last?
+                    .source
+            }
             let sweep = VolumeSweep(request, in: state)
-            var answers = ask(sweep.questions, by: deploy.manager)
-            answers.merge(ask(sweep.deletions(after: answers), by: deploy.manager)) { $1 }
+            var answers = ask(sweep.questions, for: deploy)
+            answers.merge(ask(sweep.deletions(after: answers), for: deploy)) { $1 }
             (status, commands) = (sweep.status(answers), sweep.commands(after: answers))
         }
         send(commands, deploy) { result in
@@ -56,13 +82,16 @@ extension SwarmWorld {
 
     private func ask(
         _ questions: [NodeID: VolumeSweep.Question],
-        by manager: SwarmManager
+        for deploy: SwarmDeploy
     ) -> VolumeSweep.Answers {
         var answers: VolumeSweep.Answers = [:]
         for (node, question) in questions.sorted(by: { $0.key < $1.key }) {
-            guard let machine = callee(node, of: manager) else { continue }
+            guard let machine = callee(node, of: deploy.manager) else { continue }
             for name in question.deletions.map(\.name) {
-                if !["data", "keys"].contains(name) || !machine.users(of: name).isEmpty {
+                if composeKeeps(name, at: deploy) {
+                    fail("\(name) is deleted, which Compose keeps")
+                }
+                if !["data", "keys", "keys17"].contains(name) || !machine.users(of: name).isEmpty {
                     fail("\(name) must not be deleted")
                 }
                 note("\(name) is deleted on \(machine.name)")
@@ -95,8 +124,11 @@ extension SwarmWorld {
             if running.contains(where: names(in: request).contains) {
                 fail("\(request.verb) has left \(running.sorted()) on \(machine.name)")
             }
-            if request.deletesVolumes, machine.engine.volumes.all["keys"]?.rows.isEmpty == false {
-                fail("keys is left on \(machine.name)")
+            let own = request.file == nil ? "keys" : "data"
+            if request.deletesVolumes, machine.engine.volumes.all[own]?.rows.isEmpty == false,
+                own == "keys" || machines.allSatisfy(\.engine.volumes.containers.isEmpty)
+            {
+                fail("\(own) is left on \(machine.name)")
             }
         }
     }

@@ -27,6 +27,8 @@ struct SwarmProject {
     var attempted = 0
     /// Whether its owners also type `waggle project` and deploy single services.
     var hasCommands = false
+    /// Nil unless they also edit the file, and have a restore.
+    var edits: ProjectEdits?
     /// The services that a command has reported as stopped.
     var stopped: Set<String> = []
 }
@@ -40,7 +42,9 @@ enum ProjectOperation: CaseIterable {
 /// A database and a web service that are tied to the deploying node, a migration, and a cache that may move.
 extension SwarmWorld {
     private var projectServices: [Service] {
-        state.allServices.filter { $0.spec.annotations.isProject && !$0.isPendingDelete }
+        state.allServices.filter {
+            $0.spec.annotations.isProject && !$0.isPendingDelete && $0.name != ProjectEdits.restore
+        }
     }
 
     var owner: SwarmMachine {
@@ -50,13 +54,14 @@ extension SwarmWorld {
 
     private func projectSpecs(on node: NodeID) -> [ServiceSpec] {
         let file = extras.project
+        let (folder, keys) = (file.edits?.folder ?? "/shop", file.edits?.volume ?? "keys")
         var all = [
-            spec("shop_db", reads: ["/shop/init"], writes: ["data"], isPinned: true),
+            spec("shop_db", reads: [folder + "/init"], writes: ["data"], isPinned: true),
             spec("shop_\(file.web)", image: "web:\(file.version)", writes: [SwarmProject.folder]),
             spec(
                 "shop_media",
                 .replicated(replicas: file.scale),
-                reads: ["/shop/init"],
+                reads: [folder + "/init"],
                 writes: ["media"],
                 isPinned: true
             ),
@@ -65,8 +70,25 @@ extension SwarmWorld {
                 .replicatedJob(concurrentMax: 1, completions: 1),
                 image: "migrate:\(file.version)"
             ),
-            spec("shop_cache", writes: ["keys"], isPinned: true),
+            spec("shop_cache", writes: [keys], isPinned: true),
         ]
+        if let edits = file.edits {
+            let mode: ServiceSpec.Mode =
+                edits.isRestoreJob
+                ? .replicatedJob(concurrentMax: 1, completions: 1) : .replicated(replicas: 1)
+            all.append(
+                spec(
+                    ProjectEdits.restore,
+                    mode,
+                    reads: [folder + "/dumps"],
+                    writes: [keys],
+                    isPinned: true
+                )
+            )
+            all[5].annotations.labels[ServiceLabel.projectProfiles] = "tools"
+            all[5].task.restart = RestartPolicy()
+            all[5].task.restart?.condition = .none
+        }
         all[1].annotations.labels[ServiceLabel.after] = "migrate"
         all[2].annotations.labels[ServiceLabel.sharesVolumes] = file.scale > 1 ? "true" : nil
         all[3].annotations.labels[ServiceLabel.after] = "db"
@@ -75,10 +97,13 @@ extension SwarmWorld {
         for index in all.indices {
             all[index].annotations.labels["com.docker.stack.namespace"] = "shop"
             all[index].annotations.labels[ServiceLabel.projectNode] = "\(node)"
-            all[index].annotations.labels[ServiceLabel.projectFolder] = "/shop"
+            all[index].annotations.labels[ServiceLabel.projectFolder] = folder
             all[index].task.placement = Placement()
-            all[index].task.placement?.constraints = index < 3 ? ["node.id==\(node)"] : []
-            if var container = all[index].task.container, index != 2 {
+            all[index].task.placement?.constraints =
+                index < 3 || index == 5 ? ["node.id==\(node)"] : []
+            if var container = all[index].task.container, index != 2,
+                index < 4 || file.edits?.isExternal != true
+            {
                 // The volume media is external.
                 for place in container.mounts.indices where container.mounts[place].kind == .volume
                 {
@@ -105,7 +130,10 @@ extension SwarmWorld {
         }
         var options = Deploy.Options()
         options.recreated = only.map { [$0] } ?? []
-        let chosen = specs.filter { $0.annotations.name == only ?? $0.annotations.name }
+        let chosen = specs.filter { spec in
+            only.map { $0 == spec.annotations.name }
+                ?? (spec.annotations.name != ProjectEdits.restore)
+        }
         extras.project.stopped.subtract(chosen.map(\.annotations.name))
         let deploy = SwarmDeploy(
             chosen,
@@ -125,7 +153,8 @@ extension SwarmWorld {
     func noteWrite(of spec: ServiceSpec, by deploy: SwarmDeploy) {
         let version = spec.task.version
         // Managers wait for 5 s for the rest of a deploy.
-        if spec.isMigration, version > extras.project.attempted,
+        if spec.isMigration, spec.annotations.name != ProjectEdits.restore,
+            version > extras.project.attempted,
             now.milliseconds(since: deploy.start) < 4_000
         {
             extras.project.guarded.insert(version)
@@ -148,7 +177,9 @@ extension SwarmWorld {
                 set(.active, of: node)
             }
         }
+        noteRestore()
         guard checks.isQuiet else {
+            if extras.project.edits != nil, generator.isLucky(percent: 55) { return editProject() }
             if extras.project.hasCommands, generator.isLucky(percent: 60) {
                 return commandProject()
             }
@@ -187,7 +218,7 @@ extension SwarmWorld {
                     .map { .rollBackService($0.id, $0.meta.version) }
             )
         case .removeStack:
-            submit(removals(of: projectServices.map(\.name)))
+            submit(removals(of: projectServices.map(\.name) + [ProjectEdits.restore]))
             return later(200) { $0.deployProject() }
         case .move: return move(ServiceSlot(service: "shop_cache", slot: 1), to: index)
         case .drain: return machine.node.flatMap(state.node).map { set(.drain, of: $0) } ?? ()

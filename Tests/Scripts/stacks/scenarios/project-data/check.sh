@@ -193,6 +193,43 @@ END
     remove app
 }
 
+# A major upgrade: the old volume is the way back, and a restore in a profile fills the new one.
+upgrading() {
+    project rel-1/rel << 'END'
+services:
+  db: {@postgres, volumes: ["${VOLUME}:/data"]}
+  restore:
+    image: postgres
+    profiles: [tools]
+    restart: "no"
+    command: sh -c 'psql -h db -U postgres -c "drop table if exists t" -f /dumps/dump; exit 1'
+    volumes: ["./dumps:/dumps:ro"]
+    depends_on: {db: {condition: service_healthy}}
+volumes: {data: , data17: }
+END
+    mkdir dumps
+    export VOLUME=data
+    check "rel is deployed" up
+    add_rows rel_db.1 50
+    docker exec rel_db.1 pg_dump -h 127.0.0.1 -U postgres > dumps/dump
+    VOLUME=data17
+    check "the new volume gets a wrong row" eval 'up && sql rel_db.1 "create table t (n text)"'
+    check "it is reset" eval 'waggle_on 1 project down && docker volume rm rel_data17 && up'
+    check "and is empty" refuses 'does not exist' sql rel_db.1 'select * from t'
+    check "the restore ends with an error" refuses 'restore failed' up restore
+    add_rows rel_db.1 10
+    check "the project restarts" waggle_on 1 project restart
+    mv "$work/rel-1" "$work/rel-2" && cd "$work/rel-2/rel" || exit
+    check "a new release folder takes over" up --take-over
+    has_rows rel_db.1 60
+    check "the upgrade is given up" told waggle_on 1 project down -vy
+    said 'rel_data on node1 stays'
+    VOLUME=data
+    check "the old version is deployed" up
+    has_rows rel_db.1 50
+    remove rel
+}
+
 # It comes last, since it removes node2.
 taking() {
     for n in 1 2; do
@@ -247,7 +284,7 @@ END
 }
 
 failures=0
-for part in ${PARTS:-scaling writers elsewhere folders stopping pruning holding taking}; do ("$part") || failures=$((failures + 1)); done
+for part in ${PARTS:-scaling writers elsewhere folders stopping pruning holding upgrading taking}; do ("$part") || failures=$((failures + 1)); done
 if [[ ${PARTS:-taking} == *taking ]]; then
     for n in 1 3; do kill_daemon "$n"; done
     start_daemon 3
