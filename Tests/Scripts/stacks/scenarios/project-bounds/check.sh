@@ -125,6 +125,7 @@ way_back() {
         move shop_db.1 "$node"
     done
     rows shop-db-1 y xxxy
+    # shellcheck disable=SC2317 # The guide's lines call it.
     waggle() { waggle_on 1 "$@"; }
     lines=$(sed -n '/^## Go back to Compose/,/^## /s/^    //p' "$root/docs/guides/project-data.md")
     check "the guide's way back works" told eval "${lines//$'\n'/$'\n'' [ $? = 0 ] && '}"
