@@ -93,19 +93,22 @@ class Swarm:
         return (self.ticks() - before) * 1000 / os.sysconf("SC_CLK_TCK") / times
 
     def written(self) -> float:
-        """The bytes that the worker writes to its state directory for one more service."""
+        """The bytes that the worker writes to its state directory for one more service.
+
+        While services are created, it replaces `cluster/swarm` every 15 s, so the measurement takes as long.
+        """
 
         def sizes() -> dict[tuple[str, int], int]:
             files = [*self.worker.state.glob("cluster/*"), self.worker.state / "names.log"]
             return {(path.name, path.stat().st_ino): path.stat().st_size for path in files}
 
-        total = 0
-        for number in range(5):
+        total, start = 0, time.monotonic()
+        for number in range(15):
             before = sizes()
             self.create(f"more{number}", "worker", 0)
-            time.sleep(1)
+            time.sleep(max(0, start + number + 1 - time.monotonic()))
             total += sum(size - before.get(file, 0) for file, size in sizes().items())
-        return total / 5
+        return total / 15
 
     def lose(self, pairs: list[tuple[str, str]]) -> int:
         """The connections from clients to services that are lost in 10 updates and 5 restarts, beside busy loops."""
