@@ -77,8 +77,7 @@ check "the task writes" inside 'echo new > note'
 
 check "its home is drained" docker node update --availability drain node2
 eventually "it does not start on the outdated data" prints outdated docker service ps --no-trunc db
-check "a target with data is refused" refuses 'has data there' volume move db.1 node1
-check "--replace moves it" volume move --replace db.1 node1
+check "it moves onto the outdated copy" prints 'docker volume rm data.replaced-' volume move db.1 node1
 check "the new data is there" prints new inside 'cat note'
 check "the earlier data is set aside" test "$(contents 1 "$(docker volume ls -qf name=replaced)")" = "$first"
 
@@ -105,7 +104,8 @@ check "it runs" waggle_on 1 jobs run dump
 eventually "it has read the data" prints '^new$' cat "$work/2/engine/data/volumes/dumps/_data/all"
 check "the plan names both writers" refuses 'again.1 would wait: .*db writes' \
     waggle_on 1 plan service create --no-resolve-image --name again --mount source=data,target=/data box:1 sleep 9999
-check "the task moves" volume move --replace db.1 node1
+check "a target with other data is refused" refuses 'has data there' volume move db.1 node1
+check "--replace moves it" volume move --replace db.1 node1
 check "the job's volume has gone along" prints '^new$' cat "$work/1/engine/data/volumes/dumps/_data/all"
 
 check "the services stop" docker service scale -d db=0
