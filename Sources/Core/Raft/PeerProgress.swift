@@ -49,6 +49,8 @@ package struct PeerProgress: Sendable {
     var round: PromotionRound?
     /// The tick at which it was last heard.
     var receivedAt: UInt64 = 0
+    /// The tick at which it last stored an entry, or had all committed ones.
+    var storedAt: UInt64 = 0
     /// The tick at which a snapshot for it last made progress.
     var movedAt: UInt64 = 0
     var isWaiting = false

@@ -145,6 +145,7 @@ extension Raft {
     private mutating func hasMatched(_ index: LogIndex, at place: Int) {
         if index >= peers[place].match { peers[place].isUnproven = false }
         let isNews = peers[place].hasUp(to: index)
+        if isNews { peers[place].storedAt = ticks }
         guard isNews || (peers[place].match == index && peers[place].flow == .probe) else {
             return
         }

@@ -136,8 +136,8 @@ extension Raft {
         guard role == .leader else { return members }
         for peer in peers where peer.id != id {
             let isSilent = !peer.isActive && !peer.wasActive
-            // One that is short of space says the same as one whose disk hangs, but keeps up.
-            let isStuck = peer.isStalled && peer.match < log.committed
+            // One that is slow or short of space says the same as one whose disk hangs, but goes on.
+            let isStuck = peer.isStalled && ticks - peer.storedAt >= hungTicks
             if isSilent || isStuck || peer.countsFrom != nil { members.insert(peer.id) }
         }
         return members

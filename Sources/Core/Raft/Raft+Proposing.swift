@@ -274,7 +274,7 @@ extension Raft {
             }
             if let successor { send(.timeoutNow, to: successor.id, term: term) }
         }
-        stepDown()
+        stepDown(.removed)
     }
 
     /// Proposes to leave a joint configuration that the leader has to leave by itself.

@@ -22,7 +22,9 @@ extension Raft {
             }
         }
         switch message.body {
-        case .preVote(let request): judge(request, message, isReal: false)
+        case .preVote(let request):
+            // The answer would follow the vote, and help to depose the leader that the vote elects.
+            if !awaitsWinner { judge(request, message, isReal: false) }
         case .vote(let request): judge(request, message, isReal: true)
         default: dispatch(message)
         }
@@ -37,13 +39,22 @@ extension Raft {
                 rules.checksQuorum && leader != nil && !isLeaderGone
                 && electionElapsed < rules.electionTicks
             if sticks, !request.isTransfer { return false }
-            if case .vote = message.body { becomeFollower(term: message.term, leader: nil) }
+            if case .vote = message.body { enter(message.term, isTransfer: request.isTransfer) }
         case .preVoteReply(isGranted: true): break
-        case .append, .heartbeat, .snapshot:
-            becomeFollower(term: message.term, leader: message.from)
-        default: becomeFollower(term: message.term, leader: nil)
+        case .append, .heartbeat, .snapshot: enter(message.term, leader: message.from)
+        default: enter(message.term)
         }
         return true
+    }
+
+    /// Follows in a later term.
+    private mutating func enter(_ term: Term, leader: RaftID? = nil, isTransfer: Bool = false) {
+        if transferee != nil, isUnfit {
+            leaderLoss = .disk
+        } else if self.leader != nil {
+            leaderLoss = isTransfer || transferee != nil ? .handedOver : .election
+        }
+        becomeFollower(term: term, leader: leader)
     }
 
     /// Handles a message of an earlier term.
@@ -77,6 +88,8 @@ extension Raft {
             isReal ? .voteReply(isGranted: isGranted) : .preVoteReply(isGranted: isGranted)
         reply(body, to: message, term: answer)
         if isFree, !isGranted, !isReal, !isRepairing, leader == nil { isBetterPlaced = true }
+        // Distant nodes often ask at the same time, and a split vote costs each of them a sync.
+        if isGranted, !isReal, message.from < id, !rules.isPlain { preVotes = nil }
         if isGranted, isReal {
             // Only for a real vote: repeated pre-votes would otherwise keep all nodes from
             // campaigning.
@@ -92,10 +105,9 @@ extension Raft {
         case .preVoteReply(let isGranted):
             // A grant carries the requested term; one for an earlier request does not count.
             if role == .preCandidate, !isGranted || message.term == term.next {
-                count(isGranted, from: message.from)
+                countPreVote(isGranted, from: message.from)
             }
-        case .voteReply(let isGranted):
-            if role == .candidate { count(isGranted, from: message.from) }
+        case .voteReply(let isGranted): countVote(isGranted, from: message.from)
         case .timeoutNow:
             if role == .follower { campaignIfPossible(isTransfer: true) }
         case .read(let tag): read(tag, from: message.from, boot: message.boot)

@@ -10,7 +10,7 @@ extension Raft {
             electionElapsed += 1
             if electionElapsed < electionTimeout { return }
             // A learner never campaigns, and the leader sends it nothing after its removal.
-            if !rules.isPlain { forgetLeader() }
+            if !rules.isPlain { forgetLeader(.silent) }
             if isPromotable {
                 electionElapsed = 0
                 campaignIfPossible(isTransfer: false)
@@ -45,39 +45,16 @@ extension Raft {
         let verdict = Quorum.verdict(of: membership) { id in
             id == self.id || peers.contains { $0.id == id && $0.isActive }
         }
-        if verdict != .won { stepDown() }
+        if verdict != .won { stepDown(.noMajority) }
         for place in peers.indices where peers[place].id != id {
             peers[place].wasActive = peers[place].isActive
             peers[place].isActive = false
         }
     }
 
-    /// For how many ticks the disk has had pending writes and completed none.
-    ///
-    /// This is not the age of the oldest batch: on a slow but working disk, a batch behind another
-    /// one waits for two.
-    package var writingTicks: UInt64 { writing.first.map { ticks - max($0.since, writtenAt) } ?? 0 }
-
-    /// Whether the disk has been stalled for so long that this node should not lead.
-    var isStalled: Bool { !rules.isPlain && writingTicks >= UInt64(rules.electionTicks) }
-
-    /// Whether another node should lead; this one goes on if the others are no better.
-    var isUnfit: Bool { isStalled || isShort || isLowOnStorage }
-
-    /// A leader with a stalled disk hands over, and steps down later; one with a full disk only
-    /// hands over.
-    private mutating func watchDisk() {
-        if isShort || isLowOnStorage, transferee == nil { transfer(to: nil) }
-        if !isStalled { return }
-        if writingTicks >= 2 * UInt64(rules.electionTicks) {
-            stepDown()
-        } else if transferee == nil {
-            transfer(to: nil)
-        }
-    }
-
-    mutating func stepDown() {
+    mutating func stepDown(_ reason: LeaderLoss) {
         counts.stepDowns += 1
+        leaderLoss = reason
         becomeFollower(term: term, leader: nil)
     }
 
@@ -90,7 +67,7 @@ extension Raft {
 
     private mutating func becomePreCandidate() {
         counts.preCampaigns += 1
-        votes.removeAll(keepingCapacity: true)
+        preVotes = [:]
         role = .preCandidate
         leader = nil
     }
@@ -99,6 +76,7 @@ extension Raft {
         counts.campaigns += 1
         reset(to: term.next)
         vote = id
+        votes = [:]
         role = .candidate
     }
 
@@ -108,6 +86,7 @@ extension Raft {
     /// differ from those that this node knows.
     mutating func campaignIfPossible(isTransfer: Bool) {
         guard role != .leader, isPromotable, !log.hasUnappliedChange, !isStalled else { return }
+        if leader != nil { leaderLoss = isTransfer ? .handedOver : .election }
         if rules.preVotes, !isTransfer {
             preCampaign()
         } else {
@@ -152,16 +131,25 @@ extension Raft {
         return LogPosition(term: log.term(at: index) ?? .zero, index: index)
     }
 
-    /// Counts an answer to a vote or pre-vote request.
-    mutating func count(_ isGranted: Bool, from voter: RaftID) {
-        if !votes.contains(where: { $0.id == voter }) { votes.append((voter, isGranted)) }
-        let verdict = Quorum.verdict(of: membership) { id in
-            votes.first { $0.id == id }?.isGranted
-        }
-        switch verdict {
+    /// Counts an answer to a pre-vote request.
+    mutating func countPreVote(_ isGranted: Bool, from voter: RaftID) {
+        if preVotes?[voter] == nil { preVotes?[voter] = isGranted }
+        switch Quorum.verdict(of: membership, { preVotes?[$0] }) {
         case .pending: break
         case .lost: becomeFollower(term: term, leader: nil)
-        case .won where role == .preCandidate: campaign(isTransfer: false)
+        case .won: campaign(isTransfer: false)
+        }
+    }
+
+    /// Counts an answer to a vote request, also while this node asks for pre-votes again.
+    ///
+    /// A voter with a slow disk answers after the election timeout, in every term.
+    mutating func countVote(_ isGranted: Bool, from voter: RaftID) {
+        if votes == nil || (rules.isPlain && role != .candidate) { return }
+        if votes?[voter] == nil { votes?[voter] = isGranted }
+        switch Quorum.verdict(of: membership, { votes?[$0] }) {
+        case .pending: break
+        case .lost: becomeFollower(term: term, leader: nil)
         case .won:
             becomeLeader()
             broadcastAppend()
@@ -184,8 +172,10 @@ extension Raft {
     }
 
     /// Forgets a leader that is silent or dead, so that this node may vote for another one.
-    mutating func forgetLeader() {
-        if role == .follower, !rules.compatibility.contains(.neverForgets) { leader = nil }
+    mutating func forgetLeader(_ reason: LeaderLoss) {
+        guard role == .follower, !rules.compatibility.contains(.neverForgets) else { return }
+        if leader != nil { leaderLoss = reason }
+        leader = nil
     }
 
     /// The process of `peer` has ended.
@@ -197,7 +187,7 @@ extension Raft {
         // The candidate that got this node's vote may have led without a chance to announce it.
         let led = leader ?? vote
         guard role == .follower, led == peer, peer != id else { return }
-        forgetLeader()
+        forgetLeader(.ended)
         if leader != nil { return }
         gone = (peer, term)
         hasteTries = 5
@@ -226,7 +216,7 @@ extension Raft {
 
     /// Campaigns before the timeout, and again soon if that fails.
     mutating func hurry(at now: Moment) {
-        if isLeaderGone { forgetLeader() }
+        if isLeaderGone { forgetLeader(.ended) }
         guard role != .leader, leader == nil else { return }
         // The write may contain a vote, for this node or another; a slow disk is no reason for a
         // new election.

@@ -70,6 +70,7 @@ public struct Raft: ~Copyable, Engine, Sendable {
         let covers: LogPosition?
         let snapshot: SnapshotMark?
         let since: UInt64
+        let hasVote: Bool
     }
 
     /// A proposal of this node without an outcome so far.
@@ -105,6 +106,8 @@ public struct Raft: ~Copyable, Engine, Sendable {
     public internal(set) var role = RaftRole.follower
     /// The leader of that term, if known.
     public internal(set) var leader: RaftID?
+    /// Why this node last lost its leader, or its own leadership.
+    package internal(set) var leaderLoss: LeaderLoss?
     /// The target of a leadership transfer in progress.
     package internal(set) var transferee: RaftID?
     /// This node's newest durable snapshot.
@@ -120,7 +123,10 @@ public struct Raft: ~Copyable, Engine, Sendable {
     private(set) var boot: UInt32
     private(set) var start: UInt64
     var generator: SeededGenerator
-    var votes: [(id: RaftID, isGranted: Bool)] = []
+    /// The answers to this node's campaign in this term; nil once it has led or followed in it.
+    var votes: [RaftID: Bool]?
+    /// The answers to its latest request for pre-votes; nil once it has given way to another node.
+    var preVotes: [RaftID: Bool]?
     /// Ticks since a leader was heard, since the campaign began, or since the quorum was checked.
     var electionElapsed = 0
     var heartbeatElapsed = 0
@@ -158,6 +164,10 @@ public struct Raft: ~Copyable, Engine, Sendable {
     var writing: Deque<Writing> = []
     /// The tick at which the disk last completed a write.
     var writtenAt: UInt64 = 0
+    /// The tick until which the disk counts as slow, after a write that has stalled it.
+    var slowUntil: UInt64 = 0
+    /// The tick at which this node's last vote became durable.
+    var votedAt: UInt64 = 0
     var lastToken: UInt64 = 0
     var hardStateGiven: HardState
     var reported: RoleChange
@@ -213,7 +223,7 @@ public struct Raft: ~Copyable, Engine, Sendable {
         case .read(let tag): read(tag, from: nil, boot: boot)
         case .transfer(let target): transfer(to: target)
         case .campaign: campaignIfPossible(isTransfer: false)
-        case .forgetLeader: forgetLeader()
+        case .forgetLeader: forgetLeader(.silent)
         case .gone(let peer): isGone(peer, at: now)
         case .unreachable(let peer): isUnreachable(peer)
         case .snapshotSent(let peer, let isThere): snapshotSent(peer, isThere: isThere)
@@ -289,7 +299,14 @@ public struct Raft: ~Copyable, Engine, Sendable {
         lastToken += 1
         let token = PersistToken(lastToken)
         writing.append(
-            Writing(token: token, term: term, covers: covers, snapshot: installed, since: ticks)
+            Writing(
+                token: token,
+                term: term,
+                covers: covers,
+                snapshot: installed,
+                since: ticks,
+                hasVote: isVoteChanged && vote != nil
+            )
         )
         hardStateGiven = hardState
         let messages = after
@@ -367,13 +384,14 @@ public struct Raft: ~Copyable, Engine, Sendable {
         heartbeatElapsed = 0
         redrawTimeout()
         transferee = nil
-        votes.removeAll(keepingCapacity: true)
+        votes = nil
         let last = log.lastIndex
         for place in peers.indices {
             var peer = newPeer(peers[place].id)
             peer.next = last.next
             if peer.id == id { peer.match = last }
             peer.isActive = false
+            peer.storedAt = ticks
             peers[place] = peer
         }
         pendingChange = .zero

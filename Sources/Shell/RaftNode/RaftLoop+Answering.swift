@@ -91,7 +91,12 @@ extension RaftLoop {
         }
         while let first = readings.first, first.until <= now {
             readings.removeFirst()
-            first.reply(.failure(.unreadable(.noLeader)))
+            if raft.isStoring(first.index) {
+                let until = now.advanced(milliseconds: settings.readWait)
+                readings.append(Reading(index: first.index, until: until, reply: first.reply))
+            } else {
+                first.reply(.failure(.unreadable(.noLeader)))
+            }
         }
     }
 

@@ -117,6 +117,9 @@ extension RaftLoop {
             status.counts.syncs += 1
             status.counts.syncNanoseconds += nanoseconds
             status.counts.batches += batches.count
+            if batches.contains(where: \.needsSync) {
+                status.syncTimes.note(milliseconds: nanoseconds / 1_000_000, at: now)
+            }
             unwritten -= batches.count
             for batch in batches { isDurable(batch, at: now) }
         case .taken(let mark):

@@ -164,6 +164,7 @@ struct RaftLoop: ~Copyable {
     private mutating func publish() {
         status.role = raft.role
         status.leader = raft.leader
+        status.leaderLoss = raft.leaderLoss
         status.term = raft.term
         status.committed = raft.log.committed
         status.applied = raft.log.applied

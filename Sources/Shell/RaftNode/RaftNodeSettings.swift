@@ -66,6 +66,7 @@ package struct RaftNodeSettings: Sendable {
 package struct RaftNodeStatus: Hashable, Sendable {
     package var role = RaftRole.follower
     package var leader: RaftID?
+    package var leaderLoss: LeaderLoss?
     package var term = Term.zero
     package var committed = LogIndex.zero
     package var applied = LogIndex.zero
@@ -84,6 +85,7 @@ package struct RaftNodeStatus: Hashable, Sendable {
     package var news: [RaftID: MemberNews] = [:]
     /// The room on the disk for more of the log.
     package var space = JournalSpace.enough
+    package var syncTimes = SyncTimes()
     /// Why the node stopped.
     package var failure: RaftNodeError?
     package var counts = RaftNodeCounts()

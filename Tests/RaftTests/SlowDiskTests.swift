@@ -1,0 +1,92 @@
+import Base
+import Raft
+import Seeds
+import Testing
+
+@Suite("Distant managers with slow disks")
+struct SlowDiskTests {
+    private static let seeds = Seeds.of(0..<240 as Range<UInt64>, atLeast: 12)
+
+    /// A group with a leader, after which some disks or all of them take up to 3 s for a sync.
+    private func group(of sizes: [UInt64], _ seed: UInt64) throws -> DistantGroup {
+        var dice = SeededGenerator(seed: seed)
+        let size = sizes[Int(dice.below(UInt32(sizes.count)))]
+        let group = DistantGroup(size, roundTrip: dice.below(3) == 0 ? 0 : 400, seed: seed)
+        try #require(group.run(seconds: 30) { group.members.allSatisfy { $0.applied > 3 } })
+        let areAllSlow = seed.isMultiple(of: 2)
+        for member in group.members where areAllSlow || dice.below(2) == 0 {
+            member.syncMilliseconds = areAllSlow ? 3_000 : UInt64(1_000 + dice.below(2_001))
+        }
+        return group
+    }
+
+    @Test(
+        "commands go on, and the leader stays unless a member has a faster disk",
+        arguments: seeds
+    )
+    func slow(seed: UInt64) throws {
+        let group = try group(of: [1, 2, 3, 5], seed)
+        let first = try #require(group.leader).raft.term
+        group.run(seconds: 30)
+        let leader = try #require(group.leader)
+        let (term, applied) = (leader.raft.term, group.members.map(\.applied))
+        if seed.isMultiple(of: 2) { #expect(term == first) }
+        let isChanged = group.run(seconds: 30) {
+            leader.raft.role != .leader || !leader.raft.notReplicating.isEmpty
+        }
+        #expect(!isChanged && leader.raft.term == term)
+        #expect(zip(group.members, applied).allSatisfy { $0.applied > $1 + 20 })
+    }
+
+    @Test(
+        "a leader that dies or whose disk hangs is replaced within 30 s",
+        arguments: seeds,
+        [false, true]
+    )
+    func replaced(seed: UInt64, hangs: Bool) throws {
+        let group = try group(of: [3, 5], seed)
+        group.run(seconds: 30)
+        let old = try #require(group.leader)
+        if hangs { old.syncMilliseconds = 1_000_000 } else { old.isDead = true }
+        try #require(group.run(seconds: 30) { group.leader != nil && group.leader !== old })
+        let new = try #require(group.leader)
+        let applied = new.applied
+        #expect(group.run(seconds: 30) { new.applied > applied + 10 })
+    }
+
+    @Test(
+        "a leader that gives way knows that its disk is the reason",
+        arguments: [2, 3_000] as [UInt64]
+    )
+    func reason(others: UInt64) throws {
+        let group = try group(of: [3], 0)
+        let old = try #require(group.leader)
+        for member in group.members {
+            member.syncMilliseconds = member === old ? 1_000_000 : others
+        }
+        #expect(group.run(seconds: 10) { old.raft.role != .leader })
+        #expect(old.raft.leaderLoss == .disk)
+    }
+
+    @Test("a member whose disk hangs is reported within 10 s")
+    func hungFollower() throws {
+        let group = try group(of: [3], 0)
+        let leader = try #require(group.leader)
+        let other = try #require(group.members.first { $0 !== leader })
+        other.syncMilliseconds = 1_000_000
+        #expect(group.run(seconds: 10) { leader.raft.notReplicating == [other.raft.id] })
+    }
+
+    @Test("a disk stays slow after three slow syncs, until a fast one or five minutes without any")
+    func staysSlow() {
+        var times = SyncTimes()
+        let states = ([2_000, 2_000, 5, 1_000, 3_000, 2_000] as [UInt64]).map { milliseconds in
+            times.note(milliseconds: milliseconds, at: .zero)
+            return times.staysSlow(at: .zero)
+        }
+        #expect(states == [false, false, false, false, false, true])
+        #expect(!times.staysSlow(at: Moment.zero.advanced(milliseconds: 300_000)))
+        times.note(milliseconds: 5, at: .zero)
+        #expect(!times.staysSlow(at: .zero) && times.slowCount == 5 && times.lastSlow == 2_000)
+    }
+}
