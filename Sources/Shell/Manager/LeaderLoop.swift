@@ -10,6 +10,7 @@ import SwarmCore
 /// than followers wait for a heartbeat. It plans on an immutable state while the log goes on.
 /// Outdated commands are rejected when they are applied.
 struct LeaderLoop: ~Copyable {
+    private let node: NodeID?
     private let inbox: LeaderInbox
     private let clock: LeaderClock
     private let propose: ProposeEntry
@@ -20,21 +21,24 @@ struct LeaderLoop: ~Copyable {
     private var rest: ArraySlice<[UInt8]> = []
 
     init(
+        on node: NodeID?,
         _ inbox: LeaderInbox,
         _ clock: LeaderClock,
         _ propose: @escaping ProposeEntry
     ) throws(SystemError) {
         let poller = try Poller()
         try poller.add(inbox.signal.raw, token: 0, for: .read)
-        self.init(inbox, clock, propose, poller)
+        self.init(on: node, inbox, clock, propose, poller)
     }
 
     private init(
+        on node: NodeID?,
         _ inbox: LeaderInbox,
         _ clock: LeaderClock,
         _ propose: @escaping ProposeEntry,
         _ poller: consuming Poller
     ) {
+        self.node = node
         self.inbox = inbox
         self.clock = clock
         self.propose = propose
@@ -56,6 +60,7 @@ struct LeaderLoop: ~Copyable {
     private mutating func lead(in leaderTerm: Term, from state: ClusterState) -> LeaderInbox.News {
         var leader = Leader(
             state,
+            on: node,
             time: clock.time,
             at: Clock.now(),
             seed: KernelRandom.uint64()

@@ -56,9 +56,12 @@ package final class Leadership: Sendable {
     /// Passes on that a node leaves the swarm.
     package func left(_ node: NodeID) { inbox.reported(.left(node)) }
 
-    /// Starts the leader's thread.
-    package func start(_ propose: @escaping ProposeEntry) throws(SystemError) {
-        let loop = Mutex<LeaderLoop?>(try LeaderLoop(inbox, clock, propose))
+    /// Starts the leader's thread; `node` is the node that it runs on.
+    package func start(
+        on node: NodeID? = nil,
+        _ propose: @escaping ProposeEntry
+    ) throws(SystemError) {
+        let loop = Mutex<LeaderLoop?>(try LeaderLoop(on: node, inbox, clock, propose))
         let started = try PinnedThread(name: "waggle-leader") {
             loop.withLock { $0.take() }?.run()
         }

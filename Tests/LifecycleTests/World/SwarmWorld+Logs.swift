@@ -146,7 +146,13 @@ extension SwarmWorld {
                 note("\(manager.machine?.name ?? "") leads")
                 figures["leaders", default: 0] += 1
                 let time = time(of: manager)
-                manager.leader = Leader(state, time: time, at: now, seed: generator.next())
+                manager.leader = Leader(
+                    state,
+                    on: manager.machine?.node,
+                    time: time,
+                    at: now,
+                    seed: generator.next()
+                )
             }
         }
         member.standing = standing

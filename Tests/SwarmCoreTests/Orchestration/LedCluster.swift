@@ -132,6 +132,7 @@ struct LedCluster: ~Copyable {
             // A leader may have moved the calendar time forward.
             start = max(start, cluster.time.nanoseconds - Int64(now.nanoseconds))
             now = Moment(nanoseconds: now.nanoseconds + nanoseconds(step))
+            pulse()
             for report in agents.reports(on: state, at: time) {
                 try apply(report, sourceLocation: sourceLocation)
             }
@@ -146,6 +147,19 @@ struct LedCluster: ~Copyable {
         }
     }
 
+    /// Wakes the leader as it has asked, while it only wants to show that it runs.
+    private mutating func pulse() {
+        while let wake = leader.nextWake, wake.reason == .pulse, wake.moment < now {
+            leader.wake(at: wake.moment)
+        }
+    }
+
+    /// Lets time pass in which the leader does not run; it wakes before it reads anything.
+    mutating func pause(milliseconds: UInt64) throws {
+        now = now.advanced(milliseconds: milliseconds)
+        try settle()
+    }
+
     /// Ends a node's connection to the managers.
     mutating func disconnect(_ node: NodeID) {
         agents.away.insert(node)
@@ -155,10 +169,10 @@ struct LedCluster: ~Copyable {
     /// Replaces the leader with one that knows only the state.
     ///
     /// `ahead`: how many seconds its clock is ahead of the others.
-    mutating func changeLeader(always: Bool = false, ahead: Int64 = 0) {
+    mutating func changeLeader(always: Bool = false, ahead: Int64 = 0, on node: NodeID? = nil) {
         guard isForgetful || always else { return }
         seed += 1
-        leader = Leader(state, time: time.advanced(by: ahead), at: now, seed: seed)
+        leader = Leader(state, on: node, time: time.advanced(by: ahead), at: now, seed: seed)
         seen = state.applied
     }
 

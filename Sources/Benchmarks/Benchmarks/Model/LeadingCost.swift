@@ -92,7 +92,7 @@ struct LeadingCost: ~Copyable {
                 turn(isSettled: true)
             }
             if moving.isEmpty {
-                guard let wake = leader.nextWake else { break }
+                guard let wake = leader.nextWork else { break }
                 // Without heartbeats, the next event would be that all nodes are down.
                 if wake.moment.milliseconds(since: now) > 10_000 { break }
                 now = max(now, wake.moment)

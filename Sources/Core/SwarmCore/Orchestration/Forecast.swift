@@ -56,7 +56,7 @@ package struct Forecast: Sendable {
                 }
                 let limit = now.advanced(milliseconds: Self.stepMilliseconds)
                 now = max(
-                    min(leader.nextWake?.moment ?? limit, limit),
+                    min(leader.nextWork?.moment ?? limit, limit),
                     now.advanced(milliseconds: 1)
                 )
                 time = max(time, Timestamp(nanoseconds: start.nanoseconds + Int64(now.nanoseconds)))

@@ -46,6 +46,8 @@ package struct Leader: ~Copyable, Engine {
         case due
         /// The log may accept a proposal again.
         case postponed
+        /// The leader shows that it runs, since nodes are only down for the time in which it did.
+        case pulse
     }
 
     private var layout = PassedByAddress()
@@ -85,22 +87,30 @@ package struct Leader: ~Copyable, Engine {
     private static let restMax: UInt64 = 60_000
 
     /// Starts a leader term: `time` is the calendar time at `now`, `seed` a random number for new
-    /// ids.
-    package init(_ state: ClusterState, time: Timestamp, at now: Moment, seed: UInt64) {
+    /// ids, and `node` the node that the leader runs on.
+    package init(
+        _ state: ClusterState,
+        on node: NodeID? = nil,
+        time: Timestamp,
+        at now: Moment,
+        seed: UInt64
+    ) {
         self.state = state.withVolumeRecords
         let newest = state.newestTime
         clock = ClusterClock(time: max(time, newest), at: now)
         calendar = CalendarKeeper(after: newest)
         orchestrator = Orchestrator(state)
         scheduler = Scheduler(state)
-        watch = NodeWatch(at: now)
+        watch = NodeWatch(own: node, at: now)
         keyRotation = KeyRotation(from: clock.time(at: now))
         lastTurn = now
         idGenerator = IDGenerator(seed: seed)
+        watch.run(at: now, in: state)
         turn(at: now)
     }
 
     package mutating func handle(_ input: consuming Input, at now: Moment) {
+        watch.run(at: now, in: state)
         switch input {
         case .applied(let state, let changes?):
             // New rules are news, although they may change no object.
@@ -122,13 +132,13 @@ package struct Leader: ~Copyable, Engine {
             postponedUntil = now.advanced(milliseconds: Self.postponement)
             return
         case .received(let node):
-            watch.receive(node, address: nil, in: state, at: now)
+            watch.receive(node, address: nil, in: state)
             if !watch.hasNews { return }
         case .registered(let node, let address):
-            watch.receive(node, address: address, in: state, at: now)
+            watch.receive(node, address: address, in: state)
             if !watch.hasNews { return }
         case .lost(let node):
-            watch.lose(node, at: now)
+            watch.lose(node)
             return
         case .left(let node): watch.leave(node)
         case .keyBytes(let bytes): keyRotation.offer(bytes)
@@ -144,6 +154,8 @@ package struct Leader: ~Copyable, Engine {
     }
 
     package mutating func wake(at now: Moment) {
+        watch.run(at: now, in: state)
+        guard let work = nextWork, work.moment <= now else { return }
         if let until = postponedUntil, until <= now {
             postponedUntil = nil
             isWaiting = false
@@ -155,6 +167,12 @@ package struct Leader: ~Copyable, Engine {
     }
 
     package var nextWake: (moment: Moment, reason: WakeReason)? {
+        if let work = nextWork, work.moment <= watch.nextPulse { return work }
+        return (watch.nextPulse, .pulse)
+    }
+
+    /// When the leader may have something to propose; nil while it waits for a proposal's end.
+    package var nextWork: (moment: Moment, reason: WakeReason)? {
         if let postponedUntil { return (postponedUntil, .postponed) }
         if isWaiting { return nil }
         if refusals.until > lastTurn { return (refusals.until, .due) }
@@ -209,7 +227,7 @@ package struct Leader: ~Copyable, Engine {
         }
         // Alone too, since schedules depend on it.
         if let step = calendar.proposal(for: state) { return propose([step], at: time) }
-        var commands = watch.proposals(for: state, at: now)
+        var commands = watch.proposals(for: state)
         commands += keyRotation.proposals(for: state, at: time) + state.expiredMoves(at: time)
         // The orchestrator gets half of a proposal; allocator and scheduler get the rest.
         commands += orchestrator.proposals(

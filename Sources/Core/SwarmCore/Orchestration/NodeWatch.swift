@@ -5,7 +5,10 @@ import Base
 /// A node is disconnected soon after its connection ended: it gets no new tasks, and keeps those
 /// that it has. It is down after three periods without a heartbeat, and ready once one arrives.
 /// Only the leader receives heartbeats, and they are not part of the state, so a new leader gives
-/// each node twice the usual time. If the leader itself was suspended, all limits start again.
+/// each node twice the usual time.
+///
+/// Only the time in which the leader ran counts. It wakes five times in each period, and its own
+/// clock stands still for as long as it is late.
 struct NodeWatch: Sendable {
     static let periodDefault = Duration.seconds(5)
     /// With less, a busy node would be down; Docker adds as much to each period.
@@ -37,22 +40,42 @@ struct NodeWatch: Sendable {
     /// Nodes that sent a heartbeat but are not ready in the state, or have a new address.
     private var arrivals: SortedMap<NodeID, String?> = SortedMap()
     private var departures: SortedSet<NodeID> = SortedSet()
+    /// The leader's node, which is evidently not down.
+    private let own: NodeID?
+    /// The time in which the leader ran; limits are in this time.
+    private var now: Moment
+    /// The nanoseconds by which that time is behind the machine's.
+    private var missed: UInt64 = 0
     /// No limit is before this time.
-    private(set) var nextLook: Moment
-    private var called: Moment
+    private var earliest: Moment
+    /// When the leader has to show next that it runs.
+    private(set) var nextPulse: Moment
+
+    /// When the next limit may end.
+    var nextLook: Moment { Moment(nanoseconds: earliest.nanoseconds + missed) }
 
     /// Whether a node's status must be updated at once.
     var hasNews: Bool { !arrivals.isEmpty || !departures.isEmpty }
 
-    init(at now: Moment) {
-        nextLook = now
-        called = now
+    init(own: NodeID?, at now: Moment) {
+        self.own = own
+        self.now = now
+        earliest = now
+        nextPulse = now
+    }
+
+    /// The leader runs; call it before anything else that happens at `moment`.
+    mutating func run(at moment: Moment, in state: ClusterState) {
+        if nextPulse <= moment {
+            missed += moment.nanoseconds - nextPulse.nanoseconds
+            nextPulse = moment.advanced(by: Self.period(state) / 5)
+        }
+        now = max(now, Moment(nanoseconds: moment.nanoseconds - min(missed, moment.nanoseconds)))
     }
 
     /// `address`: the address that the node registered from; nil for a heartbeat.
-    mutating func receive(_ id: NodeID, address: String?, in state: ClusterState, at now: Moment) {
+    mutating func receive(_ id: NodeID, address: String?, in state: ClusterState) {
         guard let node = state.find(id)?.value else { return }
-        look(state, at: now)
         limits[id] = Limit(down: now.advanced(by: Self.grace(state)))
         departures.remove(id)
         let isKnown =
@@ -61,10 +84,10 @@ struct NodeWatch: Sendable {
     }
 
     /// The node's connection ended, and it has opened no other one.
-    mutating func lose(_ id: NodeID, at now: Moment) {
+    mutating func lose(_ id: NodeID) {
         let limit = now.advanced(milliseconds: Self.returnMilliseconds)
         limits[id]?.disconnected = limit
-        nextLook = min(nextLook, limit)
+        earliest = min(earliest, limit)
     }
 
     /// The node announced that it leaves.
@@ -81,15 +104,7 @@ struct NodeWatch: Sendable {
 
     private static func grace(_ state: ClusterState) -> Duration { period(state) * periodsMax }
 
-    /// Resets all limits if the leader itself was suspended.
-    private mutating func look(_ state: ClusterState, at now: Moment) {
-        let grace = Self.grace(state)
-        if called.advanced(by: grace * 2) < now { limits = SortedMap() }
-        called = max(called, now)
-    }
-
-    mutating func proposals(for state: ClusterState, at now: Moment) -> [Command] {
-        look(state, at: now)
+    mutating func proposals(for state: ClusterState) -> [Command] {
         var commands: [Command] = []
         for (id, address) in arrivals {
             guard let status = state.find(id)?.value.status,
@@ -110,17 +125,18 @@ struct NodeWatch: Sendable {
                 departures.remove(id)
             }
         }
-        if nextLook <= now { commands += silent(state, at: now) }
+        if earliest <= now { commands += silent(state) }
         return commands
     }
 
-    private mutating func silent(_ state: ClusterState, at now: Moment) -> [Command] {
+    private mutating func silent(_ state: ClusterState) -> [Command] {
         let seconds = Self.grace(state).components.seconds
         var commands: [Command] = []
         var kept: SortedMap<NodeID, Limit> = SortedMap()
-        nextLook = now.advanced(by: Self.grace(state))
+        earliest = now.advanced(by: Self.grace(state))
         for (id, node) in state.nodes where node.value.status.state != .down {
             var limit = limits[id] ?? Limit(in: state, at: now)
+            if id == own { limit.down = .distantFuture }
             if limit.down <= now {
                 let why = "no heartbeat for \(seconds) s"
                 if let down = Self.change(node.value, to: .down, why) { commands.append(down) }
@@ -134,7 +150,7 @@ struct NodeWatch: Sendable {
                 }
             }
             kept[id] = limit
-            if limit.next > now { nextLook = min(nextLook, limit.next) }
+            if limit.next > now { earliest = min(earliest, limit.next) }
         }
         limits = kept
         return commands

@@ -138,7 +138,9 @@ package final class SwarmManager: Sendable {
         self.node = member.id
         identity = Mutex(member.identity)
         late.set(raft)
-        try leadership.start { [raft] entry, end in raft.propose(entry) { end(ProposalEnd($0)) } }
+        try leadership.start(on: member.id) { [raft] entry, end in
+            raft.propose(entry) { end(ProposalEnd($0)) }
+        }
         Task { await surveyVolumes() }
         Task { await ImageDelivery(self, source: node.images).run() }
     }
