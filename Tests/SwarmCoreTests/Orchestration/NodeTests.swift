@@ -45,13 +45,57 @@ struct NodeTests {
         #expect(cluster.state.node(a)?.status.state == .ready)
     }
 
-    @Test("a leader that was suspended does not consider other nodes down")
-    func halted() throws {
+    @Test(
+        "a leader calls a node down only for the time in which it ran itself",
+        arguments: 0..<40 as Range<UInt64>
+    )
+    func paused(seed: UInt64) throws {
+        var dice = SeededGenerator(seed: seed)
         var cluster = try LedCluster(nodes: ["a", "b"])
-        try cluster.run(for: .seconds(20))
-        try cluster.run(for: .seconds(600), step: .seconds(600))
-        try cluster.run(for: .seconds(20))
+        try cluster.run(for: .milliseconds(5_100 + 100 * dice.below(50)))
+        cluster.agents.away = [a, b]
+        // The nodes have 10 to 15 s left, and each pause may count for a second.
+        for _ in 0..<3 {
+            try cluster.pause(milliseconds: UInt64(dice.below(seed < 30 ? 30_000 : 600_000)))
+            try cluster.run(for: .seconds(2))
+        }
         #expect(cluster.proposed.isEmpty)
+        cluster.agents.away = [a]
+        try cluster.pause(milliseconds: 5_000)
+        try cluster.run(for: .seconds(10))
+        #expect(cluster.state.allNodes.map(\.status.state) == [.down, .ready])
+    }
+
+    @Test("a leader never calls its own node down")
+    func own() throws {
+        var cluster = try LedCluster(nodes: ["a", "b"])
+        cluster.changeLeader(always: true, on: a)
+        cluster.agents.away = [a, b]
+        try cluster.run(for: .seconds(120), step: .seconds(1))
+        #expect(cluster.state.allNodes.map(\.status.state) == [.disconnected, .down])
+    }
+
+    @Test("the log has each change of a node's state, with its reason")
+    func logged() throws {
+        var cluster = try LedCluster(nodes: ["a"])
+        try cluster.run(for: .seconds(1))
+        let before = cluster.state.applied
+        cluster.disconnect(a)
+        try cluster.run(for: .seconds(20))
+        cluster.agents.away = []
+        try cluster.run(for: .seconds(20))
+        guard case .changes(let changes, _) = cluster.cluster.store.changes(after: before) else {
+            Issue.record("the changes are not known")
+            return
+        }
+        let lines = changes.compactMap(\.nodeLogLine)
+        #expect(lines.map(\.text) == ["node is disconnected", "node is down", "node is ready"])
+        #expect(
+            lines.map { $0.details["why"] } == [
+                "its connection to the managers was closed", "no heartbeat for 15 s", nil,
+            ]
+        )
+        #expect(lines.map(\.isWarning) == [true, true, false])
     }
 
     @Test("a node that comes back before its tasks are replaced keeps them")

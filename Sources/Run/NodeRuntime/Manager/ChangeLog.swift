@@ -3,7 +3,7 @@ import Manager
 package import SwarmCore
 import Synchronization
 
-/// Writes a line to the leader's log for each change of a service and each failed task.
+/// Writes a line to the leader's log for each change of a service or a node's state, and each failed task.
 package final class ChangeLog: Sendable {
     private let logger: Logger
     /// Nil while this manager does not lead: it may be reading old entries.
@@ -19,7 +19,7 @@ package final class ChangeLog: Sendable {
         }
         guard let last, case .changes(let changes, _) = store.changes(after: last) else { return }
         for change in changes {
-            guard let line = change.logLine(in: store.state) else { continue }
+            guard let line = change.logLine(in: store.state) ?? change.nodeLogLine else { continue }
             let metadata = line.details.mapValues { Logger.MetadataValue.string($0) }
             logger.log(level: line.isWarning ? .warning : .info, "\(line.text)", metadata: metadata)
         }

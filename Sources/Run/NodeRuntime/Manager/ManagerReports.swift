@@ -1,6 +1,7 @@
 import Base
 package import DockerWire
 import Journal
+import LinuxSystem
 import Logging
 import Node
 import Raft
@@ -9,12 +10,78 @@ import SwarmCore
 
 /// Tells the operator what a manager's consensus reports, each piece of news once.
 struct ManagerReports {
+    /// The shortest time in milliseconds between two lines about slow syncs.
+    private static let slowSyncPause: UInt64 = 60_000
+
     private var told: Set<String> = []
+    private var leader: (id: RaftID, term: Term)?
+    private var slowSyncs = (count: 0, quietUntil: Moment.zero)
 
     mutating func tell(of manager: SwarmManager, _ logger: Logger) {
         let news = Set(manager.news)
         for text in news.subtracting(told).sorted() { logger.warning("\(text)") }
         told = news
+        let status = manager.raft.status
+        tellLeader(status, of: manager, logger)
+        tellSlowSyncs(status.syncTimes, logger)
+    }
+
+    private mutating func tellLeader(
+        _ status: RaftNodeStatus,
+        of manager: SwarmManager,
+        _ logger: Logger
+    ) {
+        if let old = leader, old.id != status.leader || old.term != status.term {
+            leader = nil
+            let why = status.leaderLoss?.words ?? "this manager was started again"
+            logger.info(
+                "manager is no longer the leader",
+                metadata: ["manager": "\(manager.name(old.id))", "why": "\(why)"]
+            )
+        }
+        // The name is not known until this manager has the state, and the leader has described itself.
+        guard leader == nil, let new = status.leader, manager.hasState, manager.name(new) != ""
+        else { return }
+        leader = (new, status.term)
+        logger.info("manager is the leader", metadata: ["manager": "\(manager.name(new))"])
+    }
+
+    private mutating func tellSlowSyncs(_ times: SyncTimes, _ logger: Logger) {
+        let now = Clock.now()
+        // A manager that was started again counts from zero.
+        slowSyncs.count = min(slowSyncs.count, times.slowCount)
+        guard slowSyncs.count < times.slowCount, slowSyncs.quietUntil <= now else { return }
+        logger.warning(
+            "this manager's disk was slow to sync",
+            metadata: [
+                "syncs": "\(times.slowCount - slowSyncs.count)", "latest": "\(times.lastSlow) ms",
+            ]
+        )
+        slowSyncs = (times.slowCount, now.advanced(milliseconds: Self.slowSyncPause))
+    }
+}
+
+extension LeaderLoss {
+    fileprivate var words: String {
+        switch self {
+        case .silent: "it did not answer"
+        case .ended: "its daemon has stopped"
+        case .handedOver: "it has handed over"
+        case .election: "another manager has begun an election"
+        case .noMajority: "too few managers answered it"
+        case .disk: "its disk is slow or full"
+        case .removed: "it is no longer a manager"
+        }
+    }
+}
+
+extension SyncTimes {
+    fileprivate var problem: Complaint? {
+        guard staysSlow(at: Clock.now()) else { return nil }
+        return Complaint(
+            "this manager's disk takes more than a second to sync, so changes are slow",
+            fix: "check what else uses the disk of the state directory, or move it to a faster one"
+        )
     }
 }
 
@@ -23,6 +90,7 @@ extension SwarmManager {
     var problems: [Problem] {
         [
             raft.status.space.problem.map { Problem(.disk, $0) },
+            raft.status.syncTimes.problem.map { Problem(.disk, $0) },
             exclusion.map { Problem(.membership, "swarm: \($0)") },
         ].compactMap(\.self)
     }
@@ -56,7 +124,7 @@ extension SwarmManager {
             }
     }
 
-    private func name(_ id: RaftID) -> String {
+    fileprivate func name(_ id: RaftID) -> String {
         let node = state.managers.first { $0.manager?.raftID == id }
         return node?.hostname ?? "\(id.raw)"
     }

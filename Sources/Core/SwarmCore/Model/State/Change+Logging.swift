@@ -30,6 +30,16 @@ extension UpdateStatus.State {
 }
 
 extension Change {
+    /// The line of the leader's log for a node's new state; nil for all other changes.
+    package var nodeLogLine: (isWarning: Bool, text: String, details: [String: String])? {
+        guard case .node(let step) = content, let old = step.old?.value, let new = step.new?.value,
+            old.status.state != new.status.state
+        else { return nil }
+        let details = ["node": new.hostname, "id": "\(new.id)", "why": new.status.message]
+        let text = "node is \(new.status.state)"
+        return (new.status.state != .ready, text, details.filter { $0.value != "" })
+    }
+
     /// The line of the leader's log for a change of a service or a home, or a failed task; nil for all others.
     ///
     /// What users have written is only in the details.
