@@ -52,6 +52,7 @@ package final class ManagerLink {
     private var pending: (key: [UInt8], root: [UInt8]) = ([], [])
     var scratch = StreamScratch()
     private var session = Session()
+    private var earlier = EarlierAttempts<SocketEndpoint, SecureStream<DispatchMessage>>()
     var routes = LinkRoutes()
     /// Calls, and sessions that have ended.
     var others: [UInt64: LinkStream] = [:]
@@ -176,6 +177,7 @@ package final class ManagerLink {
         case .send(let message): session.stream?.send(message.frame)
         case .close: endSession()
         case .welcome(let welcome):
+            earlier = EarlierAttempts()
             pending.root = welcome.root
             trustRoot()
         case .renew(let keepsKey): requestCertificate(keepsKey: keepsKey)
@@ -207,7 +209,13 @@ package final class ManagerLink {
 
     private func connect(to endpoint: SocketEndpoint) {
         do throws(SystemError) {
-            session.stream = try open(endpoint, silenceSeconds: Self.silenceSeconds)
+            if let answered = earlier.take(to: endpoint, at: Clock.now(), isAnswered: \.isAnswered)
+            {
+                try answered.open(poller, silenceSeconds: Self.silenceSeconds)
+                session.stream = answered
+            } else {
+                session.stream = try open(endpoint, silenceSeconds: Self.silenceSeconds)
+            }
             routes.current = endpoint
         } catch { session.inputs.append(.closed("\(error)")) }
     }
@@ -242,6 +250,9 @@ package final class ManagerLink {
         let stream = session.stream
         (session, resolving) = (Session(), nil)
         guard let stream else { return }
+        if !stream.isConnected, let endpoint = routes.current {
+            earlier.keep(stream, to: endpoint, at: Clock.now())
+        }
         guard stream.isOpen else { return stream.close(poller) }
         let other = LinkStream(stream)
         other.wasSession = true
@@ -302,6 +313,8 @@ package final class ManagerLink {
             events.append(.trouble("a manager sent a certificate that is not usable: \(error)"))
             return false
         }
+        // They would show the certificate before.
+        earlier = EarlierAttempts()
         identity = new
         events.append(.renewed(new))
         return true

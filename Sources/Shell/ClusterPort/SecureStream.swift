@@ -102,6 +102,9 @@ final class SecureStream<Incoming: FrameMessage> {
     /// The address of this machine's end.
     var localAddress: IPAddress? { (try? Sockets.localEndpoint(of: raw))?.address }
 
+    /// Whether the other machine has accepted the connection, also while nobody serves it.
+    var isAnswered: Bool { Sockets.isConnected(raw) }
+
     /// Accepts long frames from now on.
     func trustPeer() { reader.isPeerKnown = true }
 

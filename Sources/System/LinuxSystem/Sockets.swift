@@ -335,6 +335,14 @@ package enum Sockets {
         try set(socket, Int32(IPPROTO_TCP), TCP_USER_TIMEOUT, time, "TCP_USER_TIMEOUT")
     }
 
+    /// Whether a stream has a peer; false while it connects, and after it has failed.
+    package static func isConnected(_ socket: Int32) -> Bool {
+        // The kernel cuts a longer address short.
+        var address = sockaddr()
+        var length = socklen_t(MemoryLayout<sockaddr>.size)
+        return unsafe getpeername(socket, &address, &length) == 0
+    }
+
     /// Has the kernel ask an idle peer whether it is still there (SO_KEEPALIVE).
     package static func keepAlive(_ socket: Int32, idleSeconds: Int32) throws(SystemError) {
         try set(socket, Int32(IPPROTO_TCP), TCP_KEEPIDLE, idleSeconds, "TCP_KEEPIDLE")

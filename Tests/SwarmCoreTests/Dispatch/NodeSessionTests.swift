@@ -36,22 +36,17 @@ struct NodeSessionTests {
         // The manager of the last session most likely still leads.
         #expect(attempts.prefix(2).map(\.what) == ["connect one:2377", "connect two:2377"])
         let gaps = zip(attempts.dropFirst(), attempts).map { $0.at - $1.at }
-        // Some attempts last longer, as the network may have become slower.
-        #expect(gaps.allSatisfy { $0 == 250 || $0 == 500 } && gaps.count { $0 == 500 } < 5)
+        #expect(gaps.allSatisfy { $0 == 250 })
     }
 
-    @Test("a node gives a slow network more time for a connection")
-    func slow() {
+    @Test("a node that has waited in vain for a manager's answer tries again at once")
+    func pausedManager() {
         var node = SessionDriver()
-        node.wait(milliseconds: 499)
-        node.say(.reached)
-        node.say(.closed("cut"))
-        node.waitForConnection()
-        _ = node.take()
-        node.wait(milliseconds: 499)
-        #expect(node.take() == [])
-        node.wait(milliseconds: 1)
-        #expect(node.take().first == "close")
+        for _ in 0..<20 {
+            node.say(.reached)
+            node.wait(milliseconds: 10_000)
+            #expect(node.take().last == "connect one:2377")
+        }
     }
 
     @Test("a manager that has no time is asked less and less often, up to every 8 s")

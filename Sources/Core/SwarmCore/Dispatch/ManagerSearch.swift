@@ -22,8 +22,6 @@ struct ManagerSearch {
     /// Managers that did not answer since the last session.
     private var silent: [String: Moment] = [:]
     private var began = Moment.zero
-    /// The time in milliseconds for an attempt to reach a manager: four times that of the fastest.
-    private var patience = NodeSession.Rules.reachMax
     var generator: SeededGenerator
 
     init(_ managers: [String], seed: UInt64) {
@@ -33,20 +31,13 @@ struct ManagerSearch {
 
     var best: String? { managers.first }
 
-    /// Begins an attempt, and returns its limit.
+    /// Begins an attempt, and returns when the next one takes its place.
     mutating func begin(at now: Moment) -> Moment {
         began = now
-        // The network may have become slower, so some attempts last longer.
-        let isLong = unreached % NodeSession.Rules.longAttempt == NodeSession.Rules.longAttempt - 1
-        return now.advanced(milliseconds: isLong ? NodeSession.Rules.reachMax : patience)
+        return now.advanced(milliseconds: NodeSession.Rules.reachMilliseconds)
     }
 
-    mutating func reach(at now: Moment) {
-        unreached = 0
-        let passed = now.milliseconds(since: began)
-        let known = passed > patience ? NodeSession.Rules.reachMax : patience
-        patience = min(max(4 * passed, NodeSession.Rules.reachMin), known)
-    }
+    mutating func reach() { unreached = 0 }
 
     /// Takes over the managers that the current one names; that one stays the best.
     mutating func welcome(_ others: [String]) {
@@ -87,10 +78,12 @@ struct ManagerSearch {
             refused += 1
             let rules = NodeSession.Rules.self
             let max = end == .leaderless ? rules.leaderlessMax : rules.pauseMax
-            return now.advanced(milliseconds: pause(refused, max: max))
+            // An attempt that has waited in vain has paused already, and a paused leader may be back.
+            let start = end == .lost ? now : began
+            return Swift.max(now, start.advanced(milliseconds: pause(refused, max: max)))
         }
         unreached += 1
-        let pause = pause(unreached, max: NodeSession.Rules.reachMin)
+        let pause = pause(unreached, max: NodeSession.Rules.reachMilliseconds)
         return max(now, began.advanced(milliseconds: pause))
     }
 

@@ -37,7 +37,7 @@ extension NodeSession {
     }
 
     package enum Output: Sendable {
-        /// Connect to a manager, such as `10.0.0.1:2377`.
+        /// Connect to a manager, such as `10.0.0.1:2377`, or take one of the `EarlierAttempts`.
         case connect(String)
         case send(NodeMessage)
         /// Close the connection once everything before was sent, and pass in no more of it.
@@ -88,12 +88,8 @@ extension NodeSession {
         ///
         /// When the network is back, a node has to stop within a second what was replaced. An
         /// attempt on a dead network costs managers nothing. TCP alone would repeat it after
-        /// one, three and seven seconds.
-        static let reachMin: UInt64 = 250
-        /// The same for a node that has not reached a manager yet, or only slowly.
-        static let reachMax: UInt64 = 500
-        /// The number of attempts among which one may last `reachMax`.
-        static let longAttempt = 64
+        /// one, three and seven seconds. A distant manager answers later: see `EarlierAttempts`.
+        static let reachMilliseconds: UInt64 = 250
         /// The time in milliseconds for the TLS handshake, and again for the manager's answer.
         static let answerMilliseconds: UInt64 = 10_000
         /// Periods without an answer after which a connection counts as lost.

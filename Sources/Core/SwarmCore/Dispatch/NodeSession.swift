@@ -6,7 +6,7 @@ import DequeModule
 ///
 ///     away ── connect ──> connecting ── reached ──> greeting ── welcome ──> open
 ///       ^                     │                        │                     │
-///       └───── 0.25 to 0.5 s ─┴──── 0.1 to 8 s ────────┴─────────────────────┘
+///       └──────── 0.25 s ─────┴──── 0.1 to 8 s ────────┴─────────────────────┘
 ///
 /// An answer proves that managers knew of the node when it asked. Managers count from then on too,
 /// so a node always knows that it is isolated before they replace its tasks.
@@ -92,7 +92,7 @@ package struct NodeSession: ~Copyable, Engine {
             report = (number, reports)
             if case .open = phase { put(.send(.report(number, reports))) }
         case .reached:
-            search.reach(at: now)
+            search.reach()
             greet(at: now)
         case .opened:
             greet(at: now)
