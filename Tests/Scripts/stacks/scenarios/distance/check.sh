@@ -1,0 +1,51 @@
+# shellcheck shell=bash
+# A worker 800 ms away, a manager whose disk syncs in 3 s, and a manager that is paused: no node is down for it.
+declare work
+declare -a daemons
+
+clang -shared -fPIC -o "$work/slow.so" slow.c
+restart_manager() { kill_daemon 1 && LD_PRELOAD=$work/slow.so SLOW_FILE=$work/slow start_daemon 1; }
+are_ready() { prints '^Ready Ready$' eval "docker node ls --format '{{.Status}}' | xargs"; }
+task() { docker service ps -q web | xargs; }
+is_unharmed() {
+    eventually "$1: both nodes are ready" are_ready
+    check "no node was down" not grep 'node is down' "$work/1/log"
+    check "the task is the same" prints "^$first\$" task
+    eventually "and answers on the manager" prints '^hello$' get http://192.0.2.1:8080/
+}
+create_config() { echo text | timeout 30 docker config create "$1" -; }
+
+restart_manager
+eventually "a service is created on the worker" docker service create -d --no-resolve-image --name web -p 8080:80 \
+    --constraint node.role==worker --stop-signal KILL box:1 sh -c 'echo hello | tee /index.html; httpd -f -h /'
+eventually "it answers" prints '^hello$' get http://192.0.2.1:8080/
+first=$(task)
+
+touch "$work/slow"
+for name in one two three; do check "with a slow disk, the config $name is created" create_config "$name"; done
+eventually "the log has the slow syncs" grep 'disk was slow to sync' "$work/1/log"
+eventually "the slow disk is a problem" prints 'more than a second to sync' eval 'waggle_on 1 status || true'
+check "the manager has led all the time" not grep 'no longer the leader' "$work/1/log"
+rm "$work/slow"
+check "with a fast disk, another config is created" create_config four
+eventually "and the problem is over" not prints 'more than a second to sync' eval 'waggle_on 1 status || true'
+is_unharmed "after the slow disk"
+
+kill -STOP "${daemons[1]}"
+sleep 20
+kill -CONT "${daemons[1]}"
+sleep 3
+is_unharmed "after a pause"
+
+./delay.sh port2 400 80
+trap './delay.sh port2 off; stop_nodes' EXIT
+eventually "a connection to the worker takes over 0.6 s" prints '^(0\.[6-9]|1\.)' \
+    get -m 9 -o /dev/null -w '%{time_connect}' http://192.0.2.2:8080/
+restart_manager
+eventually "a distant worker finds its restarted manager" prints hello timeout 20 docker service logs web
+is_unharmed "800 ms away"
+
+kill_daemon 2
+eventually "a dead worker is down, and the log says why" grep 'node is down.*no heartbeat for 15 s' "$work/1/log"
+start_daemon 2
+eventually "it returns" are_ready
