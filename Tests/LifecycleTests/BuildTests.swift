@@ -12,7 +12,7 @@ struct BuildTests {
 
     @Test("a service runs the build that was deployed, and that build stays")
     func seeds() {
-        let figures = SwarmWorld.run(Seeds.of(1...30, atLeast: 6).map { world($0) })
+        let figures = SwarmWorld.run(Seeds.of(1...30, atLeast: 12).map { world($0) })
         for name in [
             "copies", "older builds", "lost builds", "labels sent back", "builds before a digest",
             "builds after a digest",

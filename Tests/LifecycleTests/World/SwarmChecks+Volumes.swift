@@ -118,10 +118,11 @@ extension SwarmWorld {
         // A restore may lose what managers knew, and a node that is away cannot tell of its writes.
         guard !plan.hasOperators, task.serviceSlot.service == "cache",
             let rows = extras.data.away[task.id],
-            // Unless the operator has removed or replaced the copy with these rows.
-            machines.compactMap({ $0.engine.volumes.all["files"] }).contains(where: {
-                $0.mark?.isBarred == false && !$0.rows.isDisjoint(with: rows)
-            }),
+            // Unless the operator has removed or replaced the copy with these rows, or removed its node.
+            machines.filter({ machine in state.allNodes.contains { $0.id == machine.node } })
+                .compactMap({ $0.engine.volumes.all["files"] }).contains(where: {
+                    $0.mark?.isBarred == false && !$0.rows.isDisjoint(with: rows)
+                }),
             !extras.data.removed.contains("files"),
             let known = state.task(task.id), known.observed == .running,
             state.tasks(in: task.serviceSlot).allSatisfy({ !$0.isLive || $0.id == task.id })

@@ -199,7 +199,9 @@ extension SwarmWorld {
         guard !plan.hasOperators, !plan.hasVolumes, !plan.hasBuilds, !plan.hasWrongClocks,
             faults == checks.faults,
             let steady = checks.steadySince,
-            steady.advanced(milliseconds: time) <= now
+            steady.advanced(milliseconds: time) <= now,
+            // An update that has begun earlier stops tasks too.
+            !state.allServices.contains(where: { $0.updateStatus?.state == .updating })
         else { return }
         figures["takeovers", default: 0] += 1
         if let missing { fail("20 s after a node was lost \(missing)") }
