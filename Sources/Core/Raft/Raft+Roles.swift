@@ -86,6 +86,8 @@ extension Raft {
     /// differ from those that this node knows.
     mutating func campaignIfPossible(isTransfer: Bool) {
         guard role != .leader, isPromotable, !log.hasUnappliedChange, !isStalled else { return }
+        // Pre-votes for the next term would overtake the requests that wait for this node's disk.
+        if role == .candidate, votes?[id] == nil, !rules.isPlain { return }
         if leader != nil { leaderLoss = isTransfer ? .handedOver : .election }
         if rules.preVotes, !isTransfer {
             preCampaign()
