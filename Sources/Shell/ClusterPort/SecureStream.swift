@@ -102,7 +102,7 @@ final class SecureStream<Incoming: FrameMessage> {
     /// The address of this machine's end.
     var localAddress: IPAddress? { (try? Sockets.localEndpoint(of: raw))?.address }
 
-    /// Whether the other machine has accepted the connection, also while nobody serves it.
+    /// Whether the TCP handshake is complete, also while the stream is not in the poller.
     var isAnswered: Bool { Sockets.isConnected(raw) }
 
     /// Accepts long frames from now on.

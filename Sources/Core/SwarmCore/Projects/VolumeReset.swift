@@ -2,8 +2,8 @@ import Base
 
 /// Decides which volumes a deploy begins anew, because a user has deleted their home's copy.
 ///
-/// A volume that is gone holds its task back, since its data may be lost. Only its node knows that
-/// a user has deleted it by name through Waggle's socket, and it remembers that until a deploy asks.
+/// A task does not start while its volume is missing, since the data may be lost. Only the volume's
+/// node knows of a deletion by name through Waggle's socket. The node stores that until a deploy asks.
 ///
 ///     ask → set the outdated copies aside → forget the records → let nodes forget the deletions
 ///

@@ -161,7 +161,7 @@ actor GossipControl {
     private func reviewLater() {
         nextReview?.cancel()
         nextReview = Task {
-            // A start also fails on a port that is in use, and no event says when that is free.
+            // No event says when a port in use is free, so one timer checks the addresses too.
             try await Task.sleep(for: Self.reviewPause)
             try await inTurn { if $0.isOutside { try await $0.review() } }
         }

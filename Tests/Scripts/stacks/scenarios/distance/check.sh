@@ -31,9 +31,11 @@ check "with a fast disk, another config is created" create_config four
 eventually "and the problem is over" not prints 'more than a second to sync' eval 'waggle_on 1 status || true'
 is_unharmed "after the slow disk"
 
+# The pause is longer than the 15 s after which a node is down.
 kill -STOP "${daemons[1]}"
 sleep 20
 kill -CONT "${daemons[1]}"
+# No event shows that the leader has not called a node down, so it gets time to do so.
 sleep 3
 is_unharmed "after a pause"
 
