@@ -223,9 +223,10 @@ struct MembershipFaultTests {
         for node in 0..<2 { cluster.handle(node, .superseded(VirtualCluster.name(2))) }
         cluster.run(milliseconds: 2_000)
         cluster.crash(1)
-        cluster.run(milliseconds: 3_000)
+        // The second probe takes 600 ms.
+        cluster.run(milliseconds: 3_600)
         #expect(cluster.moment(of: .degraded(VirtualCluster.name(1)), at: 0) != nil)
-        cluster.run(milliseconds: 7_000)
+        cluster.run(milliseconds: 6_400)
         #expect(cluster.state(of: 1, at: 0) == .dead)
     }
 }

@@ -116,8 +116,10 @@ struct CompactTests {
     }
 
     @Test("wrongly suspected members refute, and none is declared dead")
-    func mistakes() {
-        let report = report(.crash, nodes: 400, cases: 1, loss: 8, [.memberlist, .waggle])
+    func mistakes() throws {
+        // With repeated pings, this loss leads to no suspicion.
+        let impatient = try #require(Preset.named("without-patient-probes"))
+        let report = report(.crash, nodes: 400, cases: 1, loss: 8, [.memberlist, impatient])
         #expect(broken(report) == [])
         #expect(report.faults[.drop] > 1000)
         for result in report.results {
@@ -127,7 +129,8 @@ struct CompactTests {
             #expect(result.seen.missingAtEnd == 0)
             #expect(result.seen.crashesMissed == 0)
         }
-        #expect(report.results[1].seen.readmission.count > 0)
+        let lossy = self.report(.crash, nodes: 400, cases: 1, loss: 27, [.waggle]).results[0].seen
+        #expect(lossy.readmission.count > 0 && lossy.falseDeaths == 0)
     }
 
     @Test("more members than bits in a word can be subjects at the same time")

@@ -187,6 +187,7 @@ struct GossipClusterTests {
         #expect(report.faults[.walled] > 100)
         for (preset, seen) in report.results {
             #expect(seen.answeredOverStreams > 50, "\(preset.name)")
+            #expect(seen.reportedAsBlocked > 0, "\(preset.name)")
             #expect(seen.falseDeaths == 0, "\(preset.name)")
         }
     }

@@ -8,6 +8,8 @@ extension Membership {
     private static var confirmersMax: UInt32 { 5 }
     /// The cluster size from which a lone accuser asks other members before it declares a death.
     private static var loneKillMembers: Int { 8 }
+    /// The cluster size from which a second accuser counts.
+    private static var confirmedMembers: Int { 4 }
     private static var doubtedMax: Int { 256 }
 
     mutating func receive(_ broadcast: Broadcast, from source: PeerAddress, at now: Moment) {
@@ -62,10 +64,19 @@ extension Membership {
         guard let member = table[node], member.isPresent else { return }
         let suspect = Suspect(node: node, incarnation: member.incarnation, accuser: own)
         execute(table.receive(suspect, at: now), at: now)
-        // This node's own failed probe is enough if it evidently reaches other members.
+        guard member.state == .suspect else {
+            // One failed probe drains no member. A small cluster has no second accuser to wait for.
+            if table.presentCount < Self.confirmedMembers { lookAgain(at: node, now) }
+            return
+        }
+        // A second one is enough if this node evidently reaches other members.
         let isClear = nacks > 0 || now.milliseconds(since: lastProof) <= rules.probeInterval
         // An earlier run of either node may still be in the table.
         if table.presentCount == 2 || (health == 0 && isClear) { degrade(node) }
+    }
+
+    private mutating func lookAgain(at node: NodeName, _ now: Moment) {
+        if rules.extensions.contains(.degrade) { _ = probeNow(node, at: now) }
     }
 
     /// A few random members probe the accused at once, so that several have first-hand evidence.
@@ -134,7 +145,7 @@ extension Membership {
         let helpers = pick(Int(Self.confirmersMax)) { $0.state == .alive && $0.node != node }
         let sequence = nextSequence()
         _ = ask(helpers, about: target, sequence)
-        let until = now.advanced(milliseconds: 2 * rules.probeTimeout)
+        let until = now.advanced(milliseconds: 2 * max(rules.probeTimeout, answerTime(of: node)))
         waiting.append(
             Waiting(sequence: sequence, node: node, purpose: .inquiry(node), until: until)
         )

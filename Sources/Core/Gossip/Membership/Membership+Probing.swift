@@ -14,12 +14,16 @@ struct Probe: Sendable {
     /// When the probe has failed.
     var deadline: Moment
     var isIndirect = false
+    /// When the ping is sent again, and the number of all further pings.
+    ///
+    /// Only the answer to the first ping tells the round trip.
+    var again: (at: Moment, sequence: SequenceNumber)?
     var nacksWanted = 0
     var nacks = 0
     var stream: StreamID?
     var isAnsweredOverStream = false
 
-    var due: Moment { isIndirect ? deadline : min(timeout, deadline) }
+    var due: Moment { min(isIndirect ? again?.at ?? deadline : timeout, deadline) }
 
     mutating func shift(_ milliseconds: UInt64) {
         timeout = timeout.advanced(milliseconds: milliseconds)
@@ -50,6 +54,7 @@ extension Membership {
             if probes[index].deadline <= now {
                 fail(probes.remove(at: index), at: now)
             } else {
+                pingAgain(index, at: now)
                 index += 1
             }
         }
@@ -101,14 +106,17 @@ extension Membership {
         guard let member = table[node], let peer = member.peer else { return }
         let interval = rules.probeInterval * UInt64(awareness + 1)
         let time = isRegular ? interval : min(interval, rules.probeTimeout * 6 / 5)
+        // An answer through a helper or over a stream takes two round trips.
+        let answer = answerTime(of: node)
+        let timeout = isRegular ? max(rules.probeTimeout, answer) : 0
         let probe = Probe(
             sequence: nextSequence(),
             node: node,
             began: now,
             isRegular: isRegular,
             // An accusation is verified with direct and indirect probes at the same time.
-            timeout: isRegular ? now.advanced(milliseconds: rules.probeTimeout) : now,
-            deadline: now.advanced(milliseconds: time)
+            timeout: now.advanced(milliseconds: timeout),
+            deadline: now.advanced(milliseconds: max(time, timeout + 2 * answer))
         )
         probes.append(probe)
         let ping = GossipMessage.ping(
@@ -145,6 +153,10 @@ extension Membership {
         probes[index].isIndirect = true
         let probe = probes[index]
         guard let target = table[probe.node] else { return }
+        if let interval = rules.repeatInterval {
+            let first = probe.isRegular ? now : now.advanced(milliseconds: interval)
+            probes[index].again = (first, nextSequence())
+        }
         let helpers = pick(rules.indirectProbes) { $0.state == .alive && $0.node != probe.node }
         probes[index].nacksWanted = ask(helpers, about: target, probe.sequence)
         guard rules.probesOverStreams, target.alive.versions.isWhole,
@@ -183,8 +195,13 @@ extension Membership {
     // MARK: Answers
 
     mutating func receive(_ ack: Ack, from source: PeerAddress, at now: Moment) {
-        if let index = probes.firstIndex(where: { $0.sequence == ack.sequence }) {
+        if let index = probes.firstIndex(where: {
+            $0.sequence == ack.sequence || $0.again?.sequence == ack.sequence
+        }) {
             let probe = probes.remove(at: index)
+            if probe.sequence == ack.sequence {
+                measure(probe.node, from: source, since: probe.began, at: now)
+            }
             succeed(probe, from: source, at: now)
             if !ack.payload.isEmpty { put(.acked(ack.payload, from: probe.node)) }
             return
@@ -198,6 +215,10 @@ extension Membership {
         switch answered.purpose {
         case .relay(let original, let to, let takesChecksum, _):
             send([.ack(Ack(sequence: original))], to: to, takesChecksum: takesChecksum)
+        case .lateAnswer(let began):
+            counts.lateAnswers += 1
+            measure(answered.node, from: source, since: began, at: now)
+            streamsOnly[answered.node] = nil
         case .inquiry(let node):
             proveConnected(at: now)
             vindicate(node, at: now)
@@ -213,12 +234,8 @@ extension Membership {
         }
         let isDirect = table[probe.node]?.peer == source
         if isDirect { counts.probesDirect += 1 } else { counts.probesIndirect += 1 }
-        let nanoseconds = now.nanoseconds - probe.began.nanoseconds
-        table.see(
-            probe.node,
-            at: now,
-            roundTrip: isDirect ? UInt32(clamping: nanoseconds / 1000) : nil
-        )
+        table.see(probe.node, at: now)
+        streamsOnly[probe.node] = nil
         proveConnected(at: now)
         admit(probe.node)
         doubted.removeAll { $0.node == probe.node }
@@ -257,11 +274,12 @@ extension Membership {
         if let stream = probe.stream, pushPulls.removeValue(forKey: stream) != nil {
             put(.closeStream(stream))
         }
+        awaitLateAnswer(to: probe, at: now)
         if probe.isAnsweredOverStream {
             counts.probesOverStreams += 1
             if probe.isRegular { adjustAwareness(by: -1) }
             doubted.removeAll { $0.node == probe.node }
-            put(.event(.datagramsLost(probe.node)))
+            noteStreamsOnly(probe.node, at: now)
             return
         }
         counts.probesFailed += 1
@@ -309,6 +327,7 @@ extension Membership {
         counts.relays += 1
         let takesChecksum = asker?.takesChecksum ?? false
         let sequence = nextSequence()
+        let patience = max(rules.probeTimeout, answerTime(of: question.node))
         let nackAt = question.wantsNack ? now.advanced(milliseconds: rules.nackAfter) : nil
         waiting.append(
             Waiting(
@@ -320,7 +339,7 @@ extension Membership {
                     takesChecksum: takesChecksum,
                     nackAt: nackAt
                 ),
-                until: now.advanced(milliseconds: max(rules.probeTimeout, rules.nackAfter))
+                until: now.advanced(milliseconds: max(patience, rules.nackAfter))
             )
         )
         let ping = Ping(sequence: sequence, node: question.node, source: ownSource)

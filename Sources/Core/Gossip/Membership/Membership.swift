@@ -23,6 +23,8 @@ package struct Membership: ~Copyable, Engine {
             case inquiry(NodeName)
             /// A ping to the last address of a lost member.
             case knock(PeerAddress)
+            /// The first ping of a probe that has ended without an ack.
+            case lateAnswer(began: Moment)
         }
 
         let sequence: SequenceNumber
@@ -68,6 +70,10 @@ package struct Membership: ~Copyable, Engine {
     var cursor = 0
     var probes: [Probe] = []
     var waiting: [Waiting] = []
+    /// The longest of the recent round trips, in microseconds.
+    var longestRoundTrip: UInt32 = 0
+    /// Since when members have answered probes over streams only.
+    var streamsOnly: [NodeName: Moment] = [:]
     /// Reported deaths that this node verifies first.
     var doubted: [Dead] = []
     /// Members that only this node accuses and that it has asked others about.
@@ -248,6 +254,7 @@ package struct Membership: ~Copyable, Engine {
             waiting[index].until = waiting[index].until.advanced(milliseconds: late)
         }
         trustedFrom = now.advanced(milliseconds: rules.probeInterval)
+        streamsOnly = [:]
         counts.stalls += 1
         put(.event(.stalled(late)))
     }
@@ -353,6 +360,7 @@ package struct Membership: ~Copyable, Engine {
     private mutating func takeLeave(of node: NodeName, at now: Moment) {
         doubted.removeAll { $0.node == node }
         inquired.removeAll { $0 == node }
+        streamsOnly[node] = nil
         guard let member = table[node] else { return }
         _ = table.degrade(node, false)
         if member.state == .left {

@@ -91,11 +91,14 @@ package struct MembershipRules: Hashable, Sendable {
         package static let parallelSync = Extensions(rawValue: 1 << 11)
         /// Refers joining nodes to other members when many join at a time.
         package static let referral = Extensions(rawValue: 1 << 12)
+        /// Gives a distant member the time that its answers need, and repeats lost pings.
+        package static let patientProbes = Extensions(rawValue: 1 << 13)
 
         package static let lifeguard: Extensions = [.healthProbe, .healthSuspicion, .buddy]
         package static let waggle: Extensions = [
             .lifeguard, .stallCompensation, .isolationTest, .noLoneKills, .recencyVeto,
             .fastConfirmation, .degrade, .rejoin, .immediateSync, .parallelSync, .referral,
+            .patientProbes,
         ]
     }
 
@@ -192,6 +195,11 @@ package struct MembershipRules: Hashable, Sendable {
         let interval = pushPullInterval * scale
         return scale > 1 && extensions.contains(.immediateSync)
             ? interval + interval / 16 : interval
+    }
+
+    /// The time between two pings of a probe that has no answer yet; nil if there is only one.
+    package var repeatInterval: UInt64? {
+        extensions.contains(.patientProbes) ? max(1, probeTimeout / 5) : nil
     }
 
     /// The same times with memberlist's behaviour, for comparison.

@@ -11,6 +11,7 @@ struct CompactRules {
     /// The longest time for a probe outside the round.
     let extraTime: UInt64
     let indirectProbes: Int
+    let repeatInterval: UInt64?
     let nackAfter: UInt64
     let gossipInterval: UInt64
     let gossipFanout: Int
@@ -43,6 +44,7 @@ struct CompactRules {
         probeTimeout = nanoseconds(rules.probeTimeout)
         extraTime = nanoseconds(rules.probeTimeout * 6 / 5)
         indirectProbes = rules.indirectProbes
+        repeatInterval = rules.repeatInterval.map(nanoseconds)
         nackAfter = nanoseconds(rules.nackAfter)
         gossipInterval = nanoseconds(rules.gossipInterval)
         gossipFanout = rules.gossipFanout

@@ -149,7 +149,7 @@ extension CompactWorld {
         pick(rules.indirectProbes, by: probe.prober, besides: probe.target, forGossip: false)
         seen.probeBytes += Self.streamPingBytes
         let answers = relay(about: probe.target, for: probe.prober, until: probe.deadline)
-        if let ack = answers.ack {
+        if let ack = pingAgain(probe, unless: answers.ack) {
             end(number, succeededAt: ack)
             return
         }
@@ -159,6 +159,20 @@ extension CompactWorld {
         probes[number].isAnsweredOverStream = isReached
         if isReached { admitIfDegraded(probe.target, at: probe.prober) }
         schedule(.probeEnd, at: probe.deadline, node: probe.prober, payload: Int(number))
+    }
+
+    /// Repeats the ping until an answer comes; returns when that is, also if it is `relayed`.
+    private mutating func pingAgain(_ probe: SlowProbe, unless relayed: UInt64?) -> UInt64? {
+        guard let interval = rules.repeatInterval else { return relayed }
+        let first = probe.isRegular ? now : now + interval
+        for time in stride(from: first, to: relayed ?? probe.deadline, by: Int(interval)) {
+            // These datagrams carry no broadcasts, and all are computed at once.
+            guard let at = sendAlone(lengths.ping, to: probe.target, at: now),
+                let ack = answer(probe.target, to: probe.prober, at: at)
+            else { continue }
+            return relayed ?? ack + (time - now)
+        }
+        return relayed
     }
 
     private mutating func admitIfDegraded(_ target: Int, at node: Int) {

@@ -205,9 +205,10 @@ extension CompactWorld {
             return
         }
         guard views[view].state == .alive || views[view].state == .suspect else { return }
-        let accuser = accuser(node, in: place)
+        let (accuser, isFirst) = (accuser(node, in: place), views[view].state == .alive)
         suspect(views[view].incarnation, by: accuser, place, at: node, time: now)
-        // The node's own probe is enough evidence while it hears other members.
+        if isFirst { return }
+        // A second failed probe is enough evidence while the node hears other members.
         let isClear = nacks > 0 || isProved(node, within: rules.probeInterval)
         if health == 0, isClear { degrade(place, at: node, time: now) }
     }

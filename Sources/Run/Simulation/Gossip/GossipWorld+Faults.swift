@@ -20,6 +20,7 @@ extension GossipWorld {
         // Matters only at the next start: engines use monotonic time.
         case .setClock(let node, let seconds): hosts[node].wallClockAhead += seconds
         case .loss(let share): weather.loss = share
+        case .links(let conditions): weather.conditions = conditions
         case .duplicates(let share): weather.duplicates = share
         case .nodeLoss(let node, let inbound, let outbound):
             weather.inbound[node] = inbound
@@ -39,6 +40,7 @@ extension GossipWorld {
 
     private mutating func appear(_ node: Int, through seeds: [Int], isSame: Bool) {
         guard hosts[node].condition == .absent else { return }
+        seen.answeredOverStreams += hosts[node].engine.counts.probesOverStreams
         replace(node, isSame: isSame)
         endCrash(node)
         let others = seeds.filter { $0 != node }

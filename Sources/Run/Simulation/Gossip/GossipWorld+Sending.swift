@@ -200,7 +200,11 @@ extension GossipWorld {
     private mutating func sendAnswer(_ number: UInt32, bytes: Int) {
         let stream = streams[number]
         guard weather.isOpen(from: stream.acceptor, to: stream.opener) else { return }
-        let delay = DelayTable.nanoseconds(chance.draw(.stream, UInt64(stream.serial), 99))
+        let delay = weather.delay(
+            from: stream.acceptor,
+            to: stream.opener,
+            chance.draw(.stream, UInt64(stream.serial), 99)
+        )
         streams[number].references += 1
         queue.schedule(
             Kind.streamAnswered.rawValue,

@@ -26,7 +26,7 @@ extension GossipWorld {
             incarnations[node * nodes + member] = 0
         case .stalled: seen.stalls += 1
         case .isolated: seen.isolations += 1
-        case .datagramsLost: seen.answeredOverStreams += 1
+        case .datagramsLost: seen.reportedAsBlocked += 1
         case .conflict, .incompatible, .joinFailed, .joinSucceeded, .joinRefused, .reconnected,
             .restarting:
             break
@@ -183,6 +183,7 @@ extension GossipWorld {
         for node in 0..<nodes {
             endCrash(node)
             finishBroadcast(of: node)
+            seen.answeredOverStreams += hosts[node].engine.counts.probesOverStreams
             if hosts[node].condition != .absent {
                 seen.nodeTime += now - max(runningSince[node], begunAt)
             }

@@ -42,6 +42,7 @@ extension Observations {
         events += other.events
         stalls += other.stalls
         isolations += other.isolations
+        reportedAsBlocked += other.reportedAsBlocked
         answeredOverStreams += other.answeredOverStreams
     }
 

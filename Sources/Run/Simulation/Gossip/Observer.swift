@@ -78,6 +78,8 @@ package struct Observations: Sendable {
     package var isolations = 0
     /// Probes that were answered only over a stream.
     package var answeredOverStreams = 0
+    /// How often a node reported that a member's datagrams do not arrive.
+    package var reportedAsBlocked = 0
 
     package init() {}
 }

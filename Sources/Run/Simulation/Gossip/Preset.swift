@@ -58,6 +58,7 @@ package struct Preset: Hashable, Sendable {
         ("no-lone-kills", .noLoneKills), ("recency-veto", .recencyVeto),
         ("fast-confirmation", .fastConfirmation), ("drain", .degrade), ("rejoin", .rejoin),
         ("eager-sync", .immediateSync), ("parallel-sync", .parallelSync), ("referral", .referral),
+        ("patient-probes", .patientProbes),
     ]
 
     /// Waggle's rules, each time without one extension.

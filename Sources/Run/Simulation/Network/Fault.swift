@@ -21,6 +21,8 @@ package enum Fault: Hashable, Sendable {
     /// The loss rate of all datagrams.
     case loss(Millionths)
     case duplicates(Millionths)
+    /// The nodes are in several regions from now on, or lose datagrams.
+    case links(Conditions)
     /// The loss rates of datagrams into and out of one node.
     case nodeLoss(Int, inbound: Millionths, outbound: Millionths)
     /// Datagrams of one node are dropped, while streams pass.
@@ -46,6 +48,7 @@ package enum Fault: Hashable, Sendable {
         case .jump: .jump
         case .setClock: .setClock
         case .loss(let share), .duplicates(let share): share == .none ? nil : .weather
+        case .links: .weather
         case .nodeLoss(_, let inbound, let outbound):
             inbound == .none && outbound == .none ? nil : .nodeLoss
         case .noDatagrams(_, let stands): stands ? .noDatagrams : nil

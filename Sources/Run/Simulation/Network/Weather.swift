@@ -15,6 +15,8 @@ package struct Weather: Sendable {
     package var outbound: [Millionths]
     /// Nodes whose datagrams are dropped in both directions, while streams pass.
     package var isDatagramless: [Bool]
+    /// The distances between the nodes; nil on a local network.
+    package var conditions: Conditions? { didSet { loss = conditions?.loss ?? .none } }
     /// The group of each node.
     package var group: [UInt8]
     /// Bit `8 * from + to`: nothing passes from the first group to the second.
@@ -85,7 +87,7 @@ package struct Weather: Sendable {
                 return .lost
             }
         }
-        let delay = DelayTable.nanoseconds(chance.draw(.delay, a, b, number))
+        let delay = delay(from: from, to: to, chance.draw(.delay, a, b, number))
         guard duplicates != .none, duplicates.contains(chance.draw(.duplicate, a, b, number)) else {
             return .arrives(delay, again: nil)
         }
@@ -106,14 +108,15 @@ package struct Weather: Sendable {
             let forth = step != 1
             let sender = forth ? from : to
             let receiver = forth ? to : from
-            var pause: UInt64 = step < 2 ? 1_000_000_000 : 200_000_000
+            var pause =
+                1_000_000 * (step < 2 ? 1_000 : 200 + (conditions?.roundTrip(from, to) ?? 0))
             for attempt in 0..<8 {
                 let bits = chance.draw(.stream, number, UInt64(step), UInt64(attempt))
                 let isLost =
                     loss.contains(bits) || outbound[sender].contains(chance.draw(.stream, bits, 1))
                     || inbound[receiver].contains(chance.draw(.stream, bits, 2))
                 if !isLost {
-                    total += DelayTable.nanoseconds(chance.draw(.stream, bits, 3))
+                    total += delay(from: from, to: to, chance.draw(.stream, bits, 3))
                     break
                 }
                 total += pause
@@ -122,6 +125,12 @@ package struct Weather: Sendable {
             }
         }
         return total > limit ? nil : total
+    }
+
+    /// The nanoseconds of one way, for 64 uniform bits.
+    package func delay(from: Int, to: Int, _ bits: UInt64) -> UInt64 {
+        DelayTable.nanoseconds(bits)
+            + Conditions.delay(of: conditions?.roundTrip(from, to) ?? 0, bits)
     }
 
     private func hasLoss(from: Int, to: Int) -> Bool {

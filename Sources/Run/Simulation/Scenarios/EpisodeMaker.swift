@@ -82,6 +82,16 @@ struct EpisodeMaker {
         return episode
     }
 
+    /// The links turn bad while the cluster runs, so that what the nodes have measured is wrong.
+    mutating func distance(minutes: Int) -> Episode {
+        let length = UInt64(minutes) * 60_000
+        var episode = episode(milliseconds: length + 60_000)
+        let conditions = Conditions(ofLinks: seed, nodes: nodes)
+        episode.add(.links(conditions), at: milliseconds(0..<20_000))
+        episode.add(.crash(below(nodes)), at: length)
+        return episode
+    }
+
     // MARK: False positives
 
     /// Makes the whole grid, or `wanted` cells in which every value is as frequent as in the

@@ -32,6 +32,8 @@ package enum Scenario: String, Hashable, Sendable, CaseIterable {
     case churn = "C1"
     /// Nothing happens.
     case rest = "I1"
+    /// Nodes are far apart or lose datagrams, and then one crashes.
+    case distance = "W1"
 
     /// Options of a run.
     package struct Sizes: Hashable, Sendable {
@@ -65,6 +67,7 @@ package enum Scenario: String, Hashable, Sendable, CaseIterable {
         case .massRestart: "all nodes start again within a minute"
         case .churn: "nodes join, leave and crash"
         case .rest: "a gossip cluster at rest"
+        case .distance: "nodes are far apart or lose datagrams; in the end one crashes"
         }
     }
 
@@ -81,6 +84,7 @@ package enum Scenario: String, Hashable, Sendable, CaseIterable {
         case .partition, .rollingRestart, .massRestart: 64
         case .oneWay, .streamsOnly, .clocks: 64
         case .churn, .rest: 100
+        case .distance: 16
         }
     }
 
@@ -99,6 +103,7 @@ package enum Scenario: String, Hashable, Sendable, CaseIterable {
         case .clocks: return [.setClock, .jump, .duplicate, .crash, .restart] + lost
         case .rollingRestart, .massRestart: return [.crash, .restart] + lost
         case .churn: return [.crash, .leave] + lost
+        case .distance: return [.weather, .crash]
         }
     }
 
@@ -122,6 +127,7 @@ package enum Scenario: String, Hashable, Sendable, CaseIterable {
         case .massRestart: episodes = [maker.massRestart()]
         case .churn: episodes = [maker.churn(minutes: sizes.cases ?? 2)]
         case .rest: episodes = [maker.rest()]
+        case .distance: episodes = [maker.distance(minutes: sizes.cases ?? 10)]
         }
         for index in episodes.indices { episodes[index].arrange() }
         return episodes

@@ -20,6 +20,8 @@ package enum TableScenario: String, Hashable, Sendable, CaseIterable {
     case churn = "C1"
     /// The steps of moby's own tests on a small cluster, one after the other.
     case perturbations = "A1"
+    /// As `churn`, while nodes are far apart or lose datagrams.
+    case distance = "W1"
 
     /// Options of a run.
     package struct Sizes: Hashable, Sendable {
@@ -48,6 +50,7 @@ package enum TableScenario: String, Hashable, Sendable, CaseIterable {
         case .rollingRestart: "one node after the other starts again"
         case .churn: "nodes join, leave and crash while others write"
         case .perturbations: "one thing happens to a small gossip cluster, then the next"
+        case .distance: "the same as C1, while nodes are far apart or lose datagrams"
         }
     }
 
@@ -58,7 +61,7 @@ package enum TableScenario: String, Hashable, Sendable, CaseIterable {
         switch self {
         case .burst: 5
         case .sustained, .idle, .attachStorm, .boot: 100
-        case .partition, .rollingRestart, .churn: 32
+        case .partition, .rollingRestart, .churn, .distance: 32
         case .perturbations: 25
         }
     }
@@ -67,7 +70,7 @@ package enum TableScenario: String, Hashable, Sendable, CaseIterable {
         switch self {
         case .burst, .sustained: 200
         case .idle, .attachStorm: 1000
-        case .partition, .rollingRestart, .churn: 320
+        case .partition, .rollingRestart, .churn, .distance: 320
         case .boot: 1
         case .perturbations: 100
         }
@@ -85,7 +88,7 @@ package enum TableScenario: String, Hashable, Sendable, CaseIterable {
         case .rollingRestart:
             return [sizes.kind == 2 ? .terminate : .crash, .restart, .attach]
                 + (sizes.kind == 1 ? [] : [.rewrite]) + lost
-        case .churn: return [.crash, .leave, .write, .delete, .attach] + lost
+        case .churn, .distance: return [.crash, .leave, .write, .delete, .attach] + lost
         case .perturbations: return [.write, .delete, .attach, .detach, .leave] + lost
         }
     }
@@ -112,6 +115,10 @@ package enum TableScenario: String, Hashable, Sendable, CaseIterable {
             episodes = kinds.map { maker.partition(kind: $0, seconds: sizes.seconds ?? 30) }
         case .rollingRestart: episodes = [maker.rollingRestart(kind: sizes.kind ?? 0)]
         case .churn: episodes = [maker.churn(seconds: sizes.seconds ?? 120)]
+        case .distance:
+            var episode = maker.churn(seconds: sizes.seconds ?? 120)
+            episode.add(.links(Conditions(ofLinks: seed, nodes: episode.nodes)), at: 0)
+            episodes = [episode]
         case .perturbations: episodes = maker.perturbations()
         }
         for index in episodes.indices { episodes[index].arrange() }

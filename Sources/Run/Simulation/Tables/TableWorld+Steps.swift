@@ -45,6 +45,7 @@ extension TableWorld {
             hosts[node].wakeAt = .max
         case .resume(let node): resume(node)
         case .loss(let share): weather.loss = share
+        case .links(let conditions): weather.conditions = conditions
         case .duplicates(let share): weather.duplicates = share
         case .nodeLoss(let node, let inbound, let outbound):
             weather.inbound[node] = inbound
