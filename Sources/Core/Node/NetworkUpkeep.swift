@@ -174,6 +174,7 @@ package struct NetworkUpkeep: Sendable {
             var job = NodeBackends(assignment, new, after: backends.known ?? [:])
             (job.peers, backends.known) = (backends.peers, new)
             job.spared = backends.silent.spared(in: assignment, at: now)
+            job.trusted = backends.silent.trusted(beside: job.spared)
             lanes.steer = Lane(isBusy: true, due: backends.silent.nextReview)
             jobs.append(.steer(job))
         }

@@ -16,6 +16,8 @@ package struct NodeBackends: Hashable, Sendable {
     package let gone: [OverlayID: Set<IPv4Address>]
     var peers: [OverlayID: [OverlayPeer]] = [:]
     var spared: Set<IPAddress> = []
+    /// The nodes whose endpoints stay as a last resort while they are silent.
+    package internal(set) var trusted: Set<IPAddress> = []
 
     /// Without peers.
     package init(_ assignment: Assignment, _ backends: Backends, after old: Backends) {

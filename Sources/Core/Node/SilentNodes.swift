@@ -1,7 +1,7 @@
 import Base
 import SwarmCore
 
-/// Decides which nodes keep their connections although gossip's tables lack their containers.
+/// Decides which nodes keep their connections and last addresses although gossip's tables lack their containers.
 ///
 /// Gossip gives up on a node after some seconds, while TCP outlasts minutes. So its verdict only
 /// steers new connections. Open ones end when the managers mark the node as down or remove it.
@@ -31,6 +31,11 @@ struct SilentNodes: Sendable {
         if hasLeader == (leaderLostAt == nil) { return false }
         leaderLostAt = hasLeader ? nil : now
         return true
+    }
+
+    /// The nodes whose names stay if they are silent, after `spared`: those, and all that are heard.
+    func trusted(beside spared: Set<IPAddress>) -> Set<IPAddress> {
+        spared.union(heard.filter { nodes[$0] != nil })
     }
 
     /// The nodes to spare, by their data path addresses.

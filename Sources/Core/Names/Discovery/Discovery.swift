@@ -9,6 +9,8 @@ package struct RemoteOrigin: Hashable, Sendable {
     package var path: NetworkDB.Path
     /// This node has its own endpoint with the same id on that network, which takes precedence.
     package internal(set) var isShadowed = false
+    /// Its entry has left the tables with its silent owner; it stays as a last resort.
+    package internal(set) var isHeld = false
 
     package init(owner: NodeName, path: NetworkDB.Path) {
         self.owner = owner
@@ -33,6 +35,8 @@ package struct RemoteChange: Hashable, Sendable {
         case unreadable
         /// The entry was deleted.
         case gone
+        /// The entry is hidden with its silent owner, and its endpoint stays as a last resort.
+        case held
     }
 
     package init(

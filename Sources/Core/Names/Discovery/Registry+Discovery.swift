@@ -28,6 +28,13 @@ extension Registry {
             discovery.counts.strange += 1
             return
         }
+        if change.value == .held {
+            let id = String(decoding: change.key, as: UTF8.self)
+            guard let place = networks[change.network]?.remotePlaces[id] else { return }
+            endpoints.change(at: place) { $0.gossip?.isHeld = true }
+            if !endpoints[place].isSuspected { suspect(at: place, true, &effect) }
+            return
+        }
         let endpoint = endpoint(change)
         if endpoint == nil, change.value != .gone { discovery.counts.invalid += 1 }
         guard let id = String(validating: change.key, as: UTF8.self) else { return }
@@ -173,16 +180,31 @@ extension Registry {
             } else {
                 guard discovery.degradedOwners.remove(owner) != nil else { continue }
             }
-            for place in (discovery.placesByOwner[owner] ?? []).sorted() {
-                endpoints.change(at: place) { $0.isSuspected = isDegraded }
-                if endpoints[place].gossip?.isShadowed == false {
-                    touch(
-                        contestedNames(of: endpoints[place]),
-                        of: endpoints[place].network,
-                        &effect
-                    )
-                }
+            for place in (discovery.placesByOwner[owner] ?? []).sorted()
+            where endpoints[place].gossip?.isHeld == false {
+                suspect(at: place, isDegraded, &effect)
             }
+        }
+        flush()
+        return effect
+    }
+
+    private mutating func suspect(at place: UInt32, _ isSuspected: Bool, _ effect: inout Effect) {
+        endpoints.change(at: place) { $0.isSuspected = isSuspected }
+        guard endpoints[place].gossip?.isShadowed == false else { return }
+        touch(contestedNames(of: endpoints[place]), of: endpoints[place].network, &effect)
+    }
+
+    /// Removes the held endpoints of an owner for which `isOver` holds.
+    mutating func release(
+        of owner: NodeName,
+        at now: Moment,
+        where isOver: (Endpoint) -> Bool
+    ) -> Effect {
+        var effect = Effect()
+        for place in (discovery.placesByOwner[owner] ?? []).sorted()
+        where endpoints[place].gossip?.isHeld == true && isOver(endpoints[place]) {
+            removeRemote(at: place, now, &effect)
         }
         flush()
         return effect
@@ -206,7 +228,7 @@ extension Registry {
     // MARK: Audits
 
     /// Makes the remote endpoints of a network match `entries`, the complete list of remote
-    /// entries there.
+    /// entries there; held endpoints stay.
     ///
     /// Returns the number of entries that differed.
     package mutating func settle(
@@ -222,6 +244,8 @@ extension Registry {
         }
         var differences = 0
         for id in (networks[network]?.remotePlaces.keys.sorted() ?? []) where wanted[id] == nil {
+            let place = networks[network]?.remotePlaces[id]
+            if place.flatMap({ endpoints[$0].gossip?.isHeld }) == true { continue }
             differences += 1
             put(nil, id, in: network, at: now, &effect)
         }
@@ -229,7 +253,7 @@ extension Registry {
             guard let endpoint = wanted[id] else { continue }
             let known = networks[network]?.remotePlaces[id].map { endpoints[$0] }
             if let known, isSame(endpoint, as: known),
-                known.gossip?.owner == endpoint.gossip?.owner,
+                known.gossip?.owner == endpoint.gossip?.owner, known.gossip?.isHeld == false,
                 known.drained == endpoint.drained, known.health == endpoint.health
             {
                 continue

@@ -31,6 +31,7 @@ final class MemberNetworks: Sendable {
     /// The last trial that was possible.
     private let trial = Mutex<(isRemapped: Bool, missing: MachineFeatures.Missing?)?>(nil)
     private let published = Mutex<[IPAddress]>([])
+    private let trusted = Mutex<Set<IPAddress>?>(nil)
     private let knownClashes = Mutex<(all: [OverlayProblem], until: Moment)>(([], .zero))
 
     init(_ node: RunningNode, _ environment: LinuxMachine.Environment) {
@@ -141,7 +142,9 @@ final class MemberNetworks: Sendable {
         case .isolate(let isIsolated): try await environment.gossip.isolate(isIsolated)
         case .leaveGossip: await environment.gossip.leave()
         case .prepare: try await prepare()
-        case .steer(let backends): await plane.steer(gone: backends.gone, backends.write)
+        case .steer(let backends):
+            await plane.steer(gone: backends.gone, backends.write)
+            try await trust(backends.trusted)
         case .update(let plan):
             try await update(plan)
             return plane.allProblems
@@ -152,6 +155,13 @@ final class MemberNetworks: Sendable {
         case .admit(let task): tasks.admit(task)
         }
         return nil
+    }
+
+    /// Tells the tables of a change; most jobs have none.
+    private func trust(_ nodes: Set<IPAddress>) async throws {
+        if trusted.withLock({ $0 == nodes }) { return }
+        try await environment.gossip.change { $0.trustedNodes = nodes }
+        trusted.withLock { $0 = nodes }
     }
 
     /// Repeats what may have failed or changed since the start.

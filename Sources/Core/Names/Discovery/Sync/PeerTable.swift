@@ -29,6 +29,12 @@ struct PeerTable {
         return true
     }
 
+    /// The data path address of an owner; nil if it has no entry.
+    func node(of owner: NodeName) -> IPAddress? {
+        // Unordered: all entries of an owner have the same.
+        peers.values.first { $0.owner == owner }?.record.tunnelAddress
+    }
+
     /// Returns whether the node had any.
     mutating func remove(of owner: NodeName) -> Bool {
         let count = peers.count

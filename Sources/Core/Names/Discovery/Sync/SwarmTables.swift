@@ -12,6 +12,8 @@ package struct SwarmTables: Hashable, Sendable {
     /// Whether the swarm may have replaced this node's tasks, so that their endpoints are announced
     /// as disabled.
     package var isIsolated = false
+    /// The data path addresses of the nodes whose endpoints stay as a last resort if they fall silent.
+    package var trustedNodes: Set<IPAddress> = []
 
     package init() {}
 

@@ -26,7 +26,7 @@ extension TableSync {
         for item in news {
             switch item {
             case .change(let change):
-                if change.isOwnerLost { lose(change.owner) }
+                if change.isOwnerLost { lose(change.owner, at: now) }
                 guard let remote = take(change, at: now) else { continue }
                 changes.append(remote)
                 if change.isOwnerLost,
@@ -49,8 +49,9 @@ extension TableSync {
     }
 
     /// Removes all peers of a node at once: while one is left, the others would count as ended.
-    private mutating func lose(_ owner: NodeName) {
+    private mutating func lose(_ owner: NodeName, at now: Moment) {
         guard turn.lost.insert(owner).inserted else { return }
+        hold(owner, at: now)
         for id in tables.keys.sorted() where tables[id]?.peers.remove(of: owner) == true {
             turn.peers.insert(id)
         }
@@ -75,7 +76,8 @@ extension TableSync {
             owner: change.owner,
             path: change.path,
             since: now,
-            change.value.map { value($0) } ?? .gone
+            change.value.map { value($0) }
+                ?? (change.isOwnerLost && shown.holds[change.owner] != nil ? .held : .gone)
         )
     }
 

@@ -104,6 +104,8 @@ extension TableSync {
         /// The result of `PeerTable.nodes` for the networks in `peers`.
         var nodes: [NetworkID: [IPAddress: Bool]] = [:]
         var heard: Set<IPAddress> = []
+        /// The silent nodes whose endpoints stay in the answers.
+        var holds: [NodeName: Hold] = [:]
         /// Nil until they are asked for.
         var backends: Backends?
         /// Networks in which the kernel has backends from before the daemon's start.
@@ -122,6 +124,8 @@ extension TableSync {
         var backends: Set<DomainName> = []
         /// The nodes whose entries were hidden.
         var lost: Set<NodeName> = []
+        /// Whether the addresses of this node's containers have changed.
+        var hasOwnPeers = false
         /// Whether the ids of networks have changed.
         var hasAllBackends = false
     }

@@ -81,7 +81,9 @@ package struct TableSync: ~Copyable {
         case .began(let new): begin(new, registry, at: now)
         case .ended: end(&registry, at: now)
         case .applied(let effect): follow(effect, registry)
-        case .swarm(let new): follow(new, registry)
+        case .swarm(let new):
+            turn.hasOwnPeers = !shown.holds.isEmpty && new.peers != swarm.peers
+            follow(new, registry)
         case .balance(let kept):
             (shown.backends, shown.kept, shown.outdated) = (nil, kept, [])
             if !kept.isEmpty { shown.patientUntil = now.advanced(milliseconds: rules.patience) }
@@ -96,6 +98,7 @@ package struct TableSync: ~Copyable {
             takeBacklog(&registry, at: now)
         case .audit: beginAudit(isComplete: true, at: now)
         }
+        reviewHolds(&registry, at: now)
         endTurn(registry)
     }
 
@@ -111,6 +114,7 @@ package struct TableSync: ~Copyable {
             faults.nextIdentity = now.advanced(milliseconds: rules.retry)
             put(.replaceIdentity)
         }
+        reviewHolds(&registry, at: now)
         endTurn(registry)
     }
 
@@ -119,7 +123,7 @@ package struct TableSync: ~Copyable {
         if !backlog.isEmpty { return .zero }
         return [
             members.returning.nextWake, shown.patientUntil, nextAudit, nextSave,
-            faults.nextIdentity,
+            faults.nextIdentity, shown.holds.compactMapValues(\.until).values.min(),
         ]
         .compactMap { $0 }.min()
     }
@@ -192,6 +196,7 @@ package struct TableSync: ~Copyable {
         if hasNewMember, tables.values.contains(where: { $0.progress != .complete }) {
             turn.inputs.append(.syncWhereAlone)
         }
+        for news in all { followHolds(after: news.event, at: now) }
         var verdicts = all.compactMap { members.judge($0) }
         for case .died(let node) in all.map(\.event) {
             // An earlier run may be given up after the next one has joined.
