@@ -24,11 +24,12 @@ final class DistantGroup {
 
     let members: [Member]
     private let roundTrip: UInt64
+    private let loss: UInt32
     private var generator: SeededGenerator
     private var now = Moment.zero
 
-    /// `roundTrip`: in milliseconds, with 20 % jitter.
-    init(_ count: UInt64, roundTrip: UInt64, seed: UInt64) {
+    /// `roundTrip`: in milliseconds, with 20 % jitter. `loss`: of 100 packets, which TCP repeats.
+    init(_ count: UInt64, roundTrip: UInt64, loss: UInt32 = 0, seed: UInt64) {
         let ids = (1...count).map { RaftID($0) }
         let mark = SnapshotMark(position: .zero, membership: RaftMembership(voters: ids))
         members = ids.map { id in
@@ -43,7 +44,8 @@ final class DistantGroup {
                 )
             )
         }
-        self.roundTrip = roundTrip
+        for member in members { member.raft.distance = Distance(roundTripMilliseconds: roundTrip) }
+        (self.roundTrip, self.loss) = (roundTrip, loss)
         generator = SeededGenerator(seed: seed)
     }
 
@@ -104,7 +106,13 @@ final class DistantGroup {
 
     private func send(_ message: RaftMessage, _ sender: Member) {
         if message.to == message.from { return sender.raft.handle(.received(message), at: now) }
-        let delay = roundTrip * UInt64(80 + generator.below(41)) / 200
+        var delay = roundTrip * UInt64(80 + generator.below(41)) / 200
+        // The next heartbeat shows the first loss; after that TCP doubles its timeout.
+        var losses = 0
+        while loss > 0, generator.below(100) < loss {
+            delay += losses == 0 ? roundTrip + 100 : (roundTrip + 200) << (losses - 1)
+            losses += 1
+        }
         members[Int(message.to.raw) - 1].links[Int(message.from.raw)].append(
             (now.advanced(milliseconds: delay), message)
         )

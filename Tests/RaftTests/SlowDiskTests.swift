@@ -11,7 +11,9 @@ struct SlowDiskTests {
     private func group(of sizes: [UInt64], _ seed: UInt64) throws -> DistantGroup {
         var dice = SeededGenerator(seed: seed)
         let size = sizes[Int(dice.below(UInt32(sizes.count)))]
-        let group = DistantGroup(size, roundTrip: dice.below(3) == 0 ? 0 : 400, seed: seed)
+        let links: [(UInt64, UInt32)] = [(0, 0), (400, 0), (400, 0), (300, 5), (0, 5)]
+        let (roundTrip, loss) = links[Int(dice.below(5))]
+        let group = DistantGroup(size, roundTrip: roundTrip, loss: loss, seed: seed)
         try #require(group.run(seconds: 30) { group.members.allSatisfy { $0.applied > 3 } })
         let areAllSlow = seed.isMultiple(of: 2)
         for member in group.members where areAllSlow || dice.below(2) == 0 {
@@ -64,17 +66,25 @@ struct SlowDiskTests {
         for member in group.members {
             member.syncMilliseconds = member === old ? 1_000_000 : others
         }
-        #expect(group.run(seconds: 10) { old.raft.role != .leader })
+        #expect(group.run(seconds: 12) { old.raft.role != .leader })
         #expect(old.raft.leaderLoss == .disk)
     }
 
-    @Test("a member whose disk hangs is reported within 10 s")
+    @Test("at 300 ms and 5 % loss a leader stays for five minutes", arguments: seeds.prefix(24))
+    func lossy(seed: UInt64) throws {
+        let group = DistantGroup(2 + seed % 2, roundTrip: 300, loss: 5, seed: seed)
+        try #require(group.run(seconds: 30) { group.members.allSatisfy { $0.applied > 3 } })
+        let leader = try #require(group.leader)
+        #expect(!group.run(seconds: 300) { leader.raft.role != .leader })
+    }
+
+    @Test("a member whose disk hangs is reported within 15 s")
     func hungFollower() throws {
         let group = try group(of: [3], 0)
         let leader = try #require(group.leader)
         let other = try #require(group.members.first { $0 !== leader })
         other.syncMilliseconds = 1_000_000
-        #expect(group.run(seconds: 10) { leader.raft.notReplicating == [other.raft.id] })
+        #expect(group.run(seconds: 15) { leader.raft.notReplicating == [other.raft.id] })
     }
 
     @Test("a disk stays slow after three slow syncs, until a fast one or five minutes without any")

@@ -1,11 +1,15 @@
 /// Tells a slow disk from one that hangs, and lets a member with a better one lead.
 extension Raft {
-    /// The election timeouts after which a write hangs; a disk that syncs in three still works.
-    private static var hungTimeouts: UInt64 { 5 }
+    /// The election timeouts after which a write hangs.
+    ///
+    /// A disk that syncs in three still works, and the journal may be in two syncs of its own.
+    private static var hungTimeouts: UInt64 { 10 }
+    /// The election timeouts for which a candidate with a slow disk waits for its voters' disks.
+    private static var votingTimeouts: UInt64 { 7 }
     /// The election timeouts for which a disk counts as slow after a write has stalled it.
     ///
     /// Between two writes a slow disk looks healthy, so equally slow members would hand over in turn.
-    static var slowTimeouts: UInt64 { 10 }
+    static var slowTimeouts: UInt64 { 15 }
 
     var hungTicks: UInt64 { Self.hungTimeouts * UInt64(rules.electionTicks) }
 
@@ -24,9 +28,9 @@ extension Raft {
     /// Whether this node's vote is being written, or has only just been sent after a slow write.
     var awaitsWinner: Bool {
         if rules.isPlain || vote == nil || leader != nil { return false }
-        return writing.contains(where: \.hasVote)
-            || (role == .follower && ticks < slowUntil
-                && ticks < votedAt + UInt64(rules.electionTicks))
+        let timeouts = votes != nil ? Self.votingTimeouts : role == .follower ? 1 : 0
+        let wait = timeouts * UInt64(rules.electionTicks)
+        return writing.contains(where: \.hasVote) || (ticks < slowUntil && ticks < votedAt + wait)
     }
 
     /// Whether the entry at `index` is committed and only waits for this node's disk, which works.
@@ -48,7 +52,8 @@ extension Raft {
         }
         if writingTicks >= hungTicks, others == .won {
             stepDown(.disk)
-        } else if transferee == nil {
+        } else if transferee == nil, writingTicks >= UInt64(rules.electionTicks + stallTicks) {
+            // By now the members would have reported it if their disks were as slow.
             transfer(to: nil)
         }
     }

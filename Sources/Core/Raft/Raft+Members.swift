@@ -81,7 +81,10 @@ extension Raft {
             return false
         }
         if peers[place].match < round.target { return false }
-        if ticks - round.since < UInt64(rules.electionTicks) { return true }
+        // A slow disk takes longer than an election timeout for any entry.
+        let limit =
+            peers[place].isStalled ? hungTicks : UInt64(rules.electionTicks + stallTicks)
+        if ticks - round.since < limit { return true }
         var number = round.number + 1
         if number > rules.promotionRoundsMax {
             emit(.member(peers[place].id, .lags(rounds: round.number)))

@@ -37,7 +37,7 @@ extension Raft {
             // A node that hears a leader does not help to depose it. Source: Raft thesis §4.2.3.
             let sticks =
                 rules.checksQuorum && leader != nil && !isLeaderGone
-                && electionElapsed < rules.electionTicks
+                && electionElapsed < rules.electionTicks + stallTicks
             if sticks, !request.isTransfer { return false }
             if case .vote = message.body { enter(message.term, isTransfer: request.isTransfer) }
         case .preVoteReply(isGranted: true): break

@@ -2,13 +2,16 @@ import Base
 
 /// Ticks, campaigns and role changes.
 extension Raft {
+    /// The ticks that a leader and its followers wait longer for each other because of the distance.
+    var stallTicks: Int { Int(distance.stallMilliseconds / max(1, rules.tickMilliseconds)) }
+
     mutating func tick() {
         ticks += 1
         if role == .leader {
             tickAsLeader()
         } else {
             electionElapsed += 1
-            if electionElapsed < electionTimeout { return }
+            if electionElapsed < electionTimeout + (leader == nil ? 0 : stallTicks) { return }
             // A learner never campaigns, and the leader sends it nothing after its removal.
             if !rules.isPlain { forgetLeader(.silent) }
             if isPromotable {
@@ -21,7 +24,7 @@ extension Raft {
     private mutating func tickAsLeader() {
         heartbeatElapsed += 1
         electionElapsed += 1
-        if electionElapsed >= rules.electionTicks {
+        if electionElapsed >= rules.electionTicks + stallTicks {
             electionElapsed = 0
             if rules.checksQuorum { checkQuorum() }
             if role == .leader { transferee = nil }

@@ -131,6 +131,8 @@ public struct Raft: ~Copyable, Engine, Sendable {
     var electionElapsed = 0
     var heartbeatElapsed = 0
     var electionTimeout = 0
+    /// How far away the farthest member is, as the driver has measured.
+    package var distance = Distance.local
     /// Until this index is applied, no further membership change is accepted.
     var pendingChange = LogIndex.zero
     var sessions: UInt32 = 0

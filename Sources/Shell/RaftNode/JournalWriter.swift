@@ -110,9 +110,10 @@ struct JournalWriter: ~Copyable {
         }
         let now = Clock.now()
         if now >= witnessedAt.advanced(milliseconds: 1000) {
-            witnessedAt = now
             isBusyPreparing = true
             try journal.witness()
+            // A change waits behind this sync, so it gets at most a tenth of a slow disk's time.
+            witnessedAt = now.advanced(milliseconds: 10 * Clock.now().milliseconds(since: now))
             for (peer, reading) in going
             where now.milliseconds(since: reading.readAt) > Self.sendingMilliseconds {
                 stopSending(to: peer)

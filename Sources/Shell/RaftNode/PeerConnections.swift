@@ -184,6 +184,7 @@ struct PeerConnections: ~Copyable {
     /// Connects where that is due, and sends what is queued.
     mutating func send(at now: Moment) {
         for link in links {
+            link.measure(at: now)
             if link.settles(at: now) { noteReachable() }
             do throws(PeerFault) {
                 if let address = addresses[link.peer], let at = dialAt(link), at <= now {
@@ -192,6 +193,11 @@ struct PeerConnections: ~Copyable {
                 try link.flush(poller)
             } catch { isBroken(link, error, at: now) }
         }
+    }
+
+    /// The distance of the farthest member; a snapshot fills queues, so its connection does not count.
+    var distance: Distance {
+        links.reduce(.local) { $1.isForSnapshots ? $0 : max($0, $1.distance) }
     }
 
     /// When to connect next.

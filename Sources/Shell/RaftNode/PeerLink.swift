@@ -23,18 +23,16 @@ final class PeerLink {
     private static let refusedRetryMax: UInt64 = 2000
     /// A connection that lasted for so long is replaced at once, in milliseconds.
     private static let steadyAfter: UInt64 = 1000
-    /// A peer refuses a certificate after the handshake, within this time in milliseconds.
+    /// A peer refuses a certificate after the handshake, within a round trip and these milliseconds.
     private static let refusalWait: UInt64 = 200
-    /// The timeouts for connecting, for the handshake after it, and for unacknowledged data, in
-    /// milliseconds.
+    /// The timeouts for connecting and for the handshake after it, in milliseconds.
     ///
     /// The kernel's own delays double with each attempt, so that an outage of minutes would last
     /// for minutes more.
-    private static let connectMax: UInt64 = 1000
-    private static let secureMax: UInt64 = 5000
-    private static let silenceMax: Int32 = 2000
-    /// After a second without data the kernel asks the peer for a sign of life.
-    private static let idleSeconds: Int32 = 1
+    private static let connectMax: UInt64 = 2000
+    private static let secureMax: UInt64 = 10_000
+    /// Between two readings of the round trip, in milliseconds.
+    private static let measurePause: UInt64 = 1000
     /// Frames are combined up to this size.
     private static let runBytes = 64 << 10
 
@@ -53,6 +51,8 @@ final class PeerLink {
     private var isTaken = false
     /// Whether it was up since the peer was last reported gone.
     var wasUp = false
+    /// The last measurement; it outlasts the connection.
+    private(set) var distance = Distance.local
 
     private var channel = Channel()
     /// Combined frames that wait.
@@ -71,6 +71,7 @@ final class PeerLink {
         /// The number of bytes that it had in the queue.
         var runBytes = 0
         var waitsForRoom = true
+        var measuredAt = Moment.zero
     }
 
     init(to peer: RaftID, isForSnapshots: Bool, token: UInt64, bytesMax: Int) {
@@ -95,10 +96,20 @@ final class PeerLink {
 
     /// Returns whether the peer has become reachable since the last call.
     func settles(at now: Moment) -> Bool {
-        guard stage == .up, !isTaken, changedAt.advanced(milliseconds: Self.refusalWait) <= now
+        let wait = Self.refusalWait + 2 * distance.milliseconds
+        guard stage == .up, !isTaken, changedAt.advanced(milliseconds: wait) <= now
         else { return false }
         isTaken = true
         return true
+    }
+
+    /// Reads the connection's round trip, if that is due.
+    func measure(at now: Moment) {
+        guard stage == .up, now.milliseconds(since: channel.measuredAt) >= Self.measurePause,
+            let raw = channel.descriptor?.raw
+        else { return }
+        distance = Sockets.followDistance(of: raw)
+        channel.measuredAt = now
     }
 
     /// The peer sent a message, so its process runs: the next attempt to connect comes sooner.
@@ -134,8 +145,6 @@ final class PeerLink {
             // No data comes back on this stream that could carry an acknowledgement. Without this
             // option, a message would wait for the peer's delayed one.
             try? Sockets.sendAtOnce(opened.raw)
-            try? Sockets.giveUp(opened.raw, afterMilliseconds: Self.silenceMax)
-            try? Sockets.keepAlive(opened.raw, idleSeconds: Self.idleSeconds)
             try poller.add(opened.raw, token: token, for: [.read, .write])
             channel.descriptor = consume opened
         } catch { throw .system(error) }
@@ -185,6 +194,7 @@ final class PeerLink {
         stage = .up
         changedAt = now
         wasUp = true
+        measure(at: now)
     }
 
     /// Reads the peer's part of the handshake; it sends nothing else.

@@ -4,6 +4,9 @@ import Raft
 
 /// Answers the requests of clients.
 extension RaftLoop {
+    /// How long the leader may take for each step of a read, in milliseconds.
+    var readWait: UInt64 { settings.readWait + raft.distance.stallMilliseconds }
+
     /// The proposal was appended; its result follows once the entry is applied here.
     mutating func proposalStands(_ tag: ProposalTag, at position: LogPosition) {
         hasVerdict(tag)
@@ -69,7 +72,7 @@ extension RaftLoop {
     mutating func readAnswered(_ tag: ReadTag, _ verdict: ReadVerdict) {
         guard let reply = readers.removeValue(forKey: tag) else { return }
         if case .ready(let index) = verdict {
-            let until = Clock.now().advanced(milliseconds: settings.readWait)
+            let until = Clock.now().advanced(milliseconds: readWait)
             readings.append(Reading(index: index, until: until, reply: reply))
             answerReadings()
         } else {
@@ -92,7 +95,7 @@ extension RaftLoop {
         while let first = readings.first, first.until <= now {
             readings.removeFirst()
             if raft.isStoring(first.index) {
-                let until = now.advanced(milliseconds: settings.readWait)
+                let until = now.advanced(milliseconds: readWait)
                 readings.append(Reading(index: first.index, until: until, reply: first.reply))
             } else {
                 first.reply(.failure(.unreadable(.noLeader)))

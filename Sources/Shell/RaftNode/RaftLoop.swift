@@ -122,6 +122,7 @@ struct RaftLoop: ~Copyable {
             for post in posts { handle(post) }
             posts.removeAll(keepingCapacity: true)
             let now = Clock.now()
+            raft.distance = connections.distance
             raft.wakeIfDue(at: now)
             transfers.wakeIfDue(at: now)
             execute()
@@ -199,7 +200,7 @@ struct RaftLoop: ~Copyable {
             let tag = ReadTag(newTag().raw)
             readers[tag] = reply
             if raft.role != .leader {
-                let until = now.advanced(milliseconds: settings.readWait)
+                let until = now.advanced(milliseconds: readWait)
                 asked.append(Asked(tag: tag, leader: raft.leader, until: until))
             }
             raft.handle(.read(tag), at: now)
@@ -224,7 +225,9 @@ struct RaftLoop: ~Copyable {
             proposeBatch()
             raft.handle(.transfer(to: nil), at: now)
         }
-        handsOverUntil = now.advanced(milliseconds: settings.handoverWait)
+        handsOverUntil = now.advanced(
+            milliseconds: settings.handoverWait + 5 * raft.distance.milliseconds
+        )
         isStopping = raft.transferee.map { !connections.reachable.contains($0) } ?? true
     }
 
@@ -289,7 +292,9 @@ struct RaftLoop: ~Copyable {
         if batch.isEmpty { return }
         let now = Clock.now()
         if raft.role != .leader {
-            let until = now.advanced(milliseconds: settings.verdictWait)
+            let until = now.advanced(
+                milliseconds: settings.verdictWait + raft.distance.stallMilliseconds
+            )
             for proposal in batch {
                 passed.append(Passed(tag: proposal.tag, term: raft.term, until: until))
             }

@@ -1,4 +1,5 @@
 import Base
+import Journal
 import LinuxSystem
 import Raft
 
@@ -15,7 +16,7 @@ extension RaftNode {
         withinMilliseconds limit: UInt64,
         _ entry: () throws -> [UInt8]
     ) async throws -> [UInt8] {
-        let deadline = Clock.now().advanced(milliseconds: limit)
+        let wait = LeaderWait(milliseconds: limit, at: Clock.now())
         var mayBeApplied = false
         while true {
             let bytes = try entry()
@@ -26,7 +27,9 @@ extension RaftNode {
                 return try result.get()
             }
             mayBeApplied = mayBeApplied || error == .unknown
-            guard Clock.now() < deadline else { throw mayBeApplied ? RaftNodeError.unknown : error }
+            guard goesOn(wait, needsLeader: error != .refused(.noStorage)) else {
+                throw mayBeApplied ? RaftNodeError.unknown : error
+            }
             // A new leader needs some round trips; a cancellation ends the attempts.
             try await Task.sleep(for: Self.pause)
         }
@@ -36,18 +39,26 @@ extension RaftNode {
     ///
     /// `limit`: how long to ask again once the first attempt has failed.
     package func read(withinMilliseconds limit: UInt64) async -> Machine? {
-        var deadline: Moment?
+        var first: LeaderWait?
         while true {
             let result = await withCheckedContinuation { continuation in
                 read { continuation.resume(returning: $0) }
             }
             if case .success(let machine) = result { return machine }
-            let end = deadline ?? Clock.now().advanced(milliseconds: limit)
-            deadline = end
+            let wait = first ?? LeaderWait(milliseconds: limit, at: Clock.now())
+            first = wait
             // A new leader needs some round trips; a cancellation ends the attempts.
-            guard status.failure == nil, Clock.now() < end,
+            guard status.failure == nil, goesOn(wait, needsLeader: true),
                 (try? await Task.sleep(for: Self.pause)) != nil
             else { return nil }
+        }
+    }
+
+    /// No election helps while disks are full.
+    private func goesOn(_ wait: LeaderWait, needsLeader: Bool) -> Bool {
+        let status = status
+        return wait.goesOn(at: Clock.now(), among: status.membership) {
+            needsLeader && status.space == .enough && status.reachable.contains($0)
         }
     }
 }

@@ -33,6 +33,8 @@ package struct RaftNodeSettings: Sendable {
     package var commandsMax = 65_536
     package var streamsMax = 64
     /// How long another leader may take for its verdict on a forwarded command, in milliseconds.
+    ///
+    /// This wait and the next two are for a local network, and grow with the members' distance.
     package var verdictWait: UInt64 = 5000
     /// How long another leader may take to answer a read, and then its entries to arrive, in
     /// milliseconds.
@@ -75,7 +77,7 @@ package struct RaftNodeStatus: Hashable, Sendable {
     package var isRepairing = false
     /// The members that can be reached now, as this node sees it, including itself.
     ///
-    /// A host that falls silent is removed within about three seconds.
+    /// A host that falls silent is removed after `Distance.silenceMilliseconds`.
     package var reachable: Set<RaftID> = []
     /// The members that do not store this node's entries while it leads.
     package var notReplicating: Set<RaftID> = []

@@ -335,6 +335,28 @@ package enum Sockets {
         try set(socket, Int32(IPPROTO_TCP), TCP_USER_TIMEOUT, time, "TCP_USER_TIMEOUT")
     }
 
+    /// Gives a stream a limit for silence that suits its round trip, and returns that distance.
+    ///
+    /// A stream that the kernel has not measured yet counts as local.
+    @discardableResult
+    package static func followDistance(of socket: Int32) -> Distance {
+        var info = tcp_info()
+        var length = socklen_t(MemoryLayout<tcp_info>.size)
+        _ = unsafe getsockopt(socket, Int32(IPPROTO_TCP), TCP_INFO, &info, &length)
+        let distance = Distance(roundTripMilliseconds: UInt64(info.tcpi_rtt) / 1000)
+        // These options fail only for a socket that is no TCP stream.
+        try? giveUp(socket, afterMilliseconds: Int32(distance.silenceMilliseconds))
+        try? keepAlive(socket, idleSeconds: 1)
+        return distance
+    }
+
+    /// Makes closing a stream reset it, so that a peer that does not read learns of that at once.
+    package static func resetOnClose(_ socket: Int32) {
+        var option = linger(l_onoff: 1, l_linger: 0)
+        let length = socklen_t(MemoryLayout<linger>.size)
+        _ = unsafe setsockopt(socket, SOL_SOCKET, SO_LINGER, &option, length)
+    }
+
     /// Whether a stream has a peer; false while it connects, and after it has failed.
     package static func isConnected(_ socket: Int32) -> Bool {
         // The kernel cuts a longer address short.
@@ -344,9 +366,21 @@ package enum Sockets {
     }
 
     /// Has the kernel ask an idle peer whether it is still there (SO_KEEPALIVE).
-    package static func keepAlive(_ socket: Int32, idleSeconds: Int32) throws(SystemError) {
+    ///
+    /// `againSeconds`: the pause after a question without an answer; by default as long.
+    package static func keepAlive(
+        _ socket: Int32,
+        idleSeconds: Int32,
+        againSeconds: Int32? = nil
+    ) throws(SystemError) {
         try set(socket, Int32(IPPROTO_TCP), TCP_KEEPIDLE, idleSeconds, "TCP_KEEPIDLE")
-        try set(socket, Int32(IPPROTO_TCP), TCP_KEEPINTVL, idleSeconds, "TCP_KEEPINTVL")
+        try set(
+            socket,
+            Int32(IPPROTO_TCP),
+            TCP_KEEPINTVL,
+            againSeconds ?? idleSeconds,
+            "TCP_KEEPINTVL"
+        )
         try set(socket, SOL_SOCKET, SO_KEEPALIVE, 1, "SO_KEEPALIVE")
     }
 

@@ -45,11 +45,6 @@ package final class SwarmManager: Sendable {
     /// Time for a leader to be there, in milliseconds; another one needs less.
     private static let readMilliseconds: UInt64 = 500
 
-    /// The same for a change: an election needs three syncs, and one more if a write is in progress.
-    private static func writeMilliseconds(_ raft: RaftNode<ClusterMachine>) -> UInt64 {
-        2_000 + 4 * min(raft.status.syncTimes.last, 5_000)
-    }
-
     let board = Watched(View())
     package let events = EventHistory()
     package let port: ManagerPort
@@ -268,7 +263,7 @@ package final class SwarmManager: Sendable {
     /// Waits a little for another leader once the old one does not answer, longer for a request
     /// that needs one.
     package func current(isWriting: Bool) async -> ClusterState? {
-        let timeout = isWriting ? Self.writeMilliseconds(raft) : Self.readMilliseconds
+        let timeout = isWriting ? LeaderWait.changeMilliseconds : Self.readMilliseconds
         return await raft.read(withinMilliseconds: timeout)?.store.state
     }
 
@@ -279,7 +274,7 @@ package final class SwarmManager: Sendable {
 
     /// Applies commands and returns the result of each.
     ///
-    /// Without a leader they wait for one for two seconds, or longer on a slow disk. They are applied once, however often
+    /// Without a leader they wait for one, as `LeaderWait` says. They are applied once, however often
     /// they have to be proposed, because they carry a request's id.
     ///
     /// Throws: `RaftNodeError` if nothing is known of them by then.
@@ -295,7 +290,7 @@ package final class SwarmManager: Sendable {
         let request = RequestID(high: KernelRandom.uint64(), low: KernelRandom.uint64())
         let bytes = CommandBatch(commands, of: request, at: .zero).wireBytes
         // Each attempt has the time at which it is proposed.
-        let results = try await raft.propose(withinMilliseconds: writeMilliseconds(raft)) {
+        let results = try await raft.propose(withinMilliseconds: LeaderWait.changeMilliseconds) {
             try leadership.entry(for: bytes)
         }
         return try CommandResults(wireBytes: results)
