@@ -22,14 +22,16 @@ package final class IncomingCall: Sendable {
 
     /// The manager's next message.
     package func receive() async throws -> [UInt8] {
-        try await input.take(upTo: 1).frames.first?.text ?? []
+        let (frames, isDrained) = try await input.take(upTo: 1)
+        if isDrained { inbox.post(.resumeCall(token)) }
+        return frames.first?.text ?? []
     }
 
     /// The next part of a body; nil at its end.
     package func read() async throws -> [UInt8]? {
         let part = try await receive()
         if part.isEmpty { return nil }
-        // This must not wait behind a reply that the manager reads only after it has sent the body.
+        // Older managers wait for this. It must not wait behind a reply that they read after the body.
         inbox.post(.write(token, NodeMessage.callFrame(.credit).frame) { _ in })
         return part
     }

@@ -12,6 +12,8 @@ enum LinkPost: Sendable {
     case write(UInt64, [UInt8], LinkReply<Void>)
     case endCall(UInt64, String)
     case dropCall(UInt64)
+    /// The reader of a call has room again.
+    case resumeCall(UInt64)
     /// The addresses of the manager that was looked up last.
     case resolved(UInt64, [IPAddress], port: UInt16)
 
@@ -20,7 +22,7 @@ enum LinkPost: Sendable {
         switch self {
         case .write(_, _, let reply): reply(.failure(failure))
         case .openCall(_, _, let reply): reply(.failure(failure))
-        case .endCall, .dropCall, .resolved: break
+        case .endCall, .dropCall, .resumeCall, .resolved: break
         }
     }
 }

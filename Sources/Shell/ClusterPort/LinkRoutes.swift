@@ -7,7 +7,7 @@ struct LinkRoutes {
     /// The port of managers whose address has none.
     private static let defaultPort: UInt16 = 2377
     /// The time in milliseconds in which a log has to be opened; managers wait no longer.
-    private static let callMilliseconds: UInt64 = 10_000
+    private static let callMilliseconds: UInt64 = 20_000
 
     /// The manager of the session.
     var current: SocketEndpoint?

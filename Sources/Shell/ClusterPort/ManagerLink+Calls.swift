@@ -22,6 +22,10 @@ extension ManagerLink {
             call.stream.send(NodeMessage.endCall(reason).frame)
             end(call)
         case .dropCall(let token): if let call = others[token] { end(call) }
+        case .resumeCall(let token):
+            guard let call = others[token] else { return }
+            call.stream.isPaused = false
+            flush(call)
         case .resolved: break
         }
     }
@@ -42,10 +46,9 @@ extension ManagerLink {
             while !other.stream.isEnding, let message = try other.stream.next() {
                 if case .refused(let refusal) = message {
                     other.fail(ManagerLink.Failure(description: refusal.reason))
-                } else if case .input(let bytes) = message,
-                    other.input?.add([CallFrame(.input, bytes)]) != true
-                {
-                    throw StreamFault.ended
+                } else if case .input(let bytes) = message {
+                    guard let input = other.input else { throw StreamFault.ended }
+                    if !input.add([CallFrame(.input, bytes)]) { other.stream.isPaused = true }
                 }
             }
             flush(other)

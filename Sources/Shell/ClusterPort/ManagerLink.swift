@@ -36,10 +36,6 @@ package final class ManagerLink {
         var fault: StreamFault?
     }
 
-    /// The silence in seconds after which the manager's machine counts as dead.
-    ///
-    /// Its kernel answers however busy the manager is, and another one may lead by then.
-    private static let silenceSeconds: Int32 = 2
     private static let inboxToken = UInt64.max
     private static let ownerToken = UInt64.max - 1
 
@@ -141,6 +137,7 @@ package final class ManagerLink {
         if !wasConnected, stream.isConnected { session.inputs.append(.reached) }
         if !wasOpen, stream.isOpen {
             stream.trustPeer()
+            stream.followDistance()
             session.inputs.append(.opened)
         }
     }
@@ -174,7 +171,9 @@ package final class ManagerLink {
     package func perform(_ output: NodeSession.Output) {
         switch output {
         case .connect(let address): connect(to: address)
-        case .send(let message): session.stream?.send(message.frame)
+        case .send(let message):
+            if case .beat = message { session.stream?.followDistance() }
+            session.stream?.send(message.frame)
         case .close: endSession()
         case .welcome(let welcome):
             earlier = EarlierAttempts()
@@ -211,19 +210,16 @@ package final class ManagerLink {
         do throws(SystemError) {
             if let answered = earlier.take(to: endpoint, at: Clock.now(), isAnswered: \.isAnswered)
             {
-                try answered.open(poller, silenceSeconds: Self.silenceSeconds)
+                try answered.open(poller)
                 session.stream = answered
             } else {
-                session.stream = try open(endpoint, silenceSeconds: Self.silenceSeconds)
+                session.stream = try open(endpoint)
             }
             routes.current = endpoint
         } catch { session.inputs.append(.closed("\(error)")) }
     }
 
-    func open(
-        _ endpoint: SocketEndpoint,
-        silenceSeconds: Int32 = 20
-    ) throws(SystemError) -> SecureStream<DispatchMessage> {
+    func open(_ endpoint: SocketEndpoint) throws(SystemError) -> SecureStream<DispatchMessage> {
         let token = newToken()
         let new = try SecureStream<DispatchMessage>(
             connectingTo: endpoint,
@@ -231,7 +227,7 @@ package final class ManagerLink {
             expecting: PortIdentity.managerName,
             token: token
         )
-        try new.open(poller, silenceSeconds: silenceSeconds)
+        try new.open(poller)
         return new
     }
 

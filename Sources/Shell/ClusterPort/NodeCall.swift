@@ -9,18 +9,19 @@ package import SwarmCore
 ///     waitUntilAccepted   <- empty `system`       accept
 ///     send                -> `input`              receive
 ///     write               -> `input`              read
-///                         <- empty `system`       (room for one more part)
 ///     finishBody          -> empty `input`        read returns nil
 ///     read                <- `output`             write
 ///     read returns nil    <- empty `output`       finishReply
 ///
-/// Each side holds about 1 MiB at most: the manager stops reading the connection while its reader is
-/// slow, and waits for room before it writes. One task may read while another one writes. The
-/// methods throw `CallFailure` and `CancellationError`.
+/// Each side holds about 1 MiB at most: it stops reading the connection while its reader is slow,
+/// so that TCP holds the sender back. A node below `NodeLevel.resets` cannot, and reports room for
+/// each part with an empty `system` frame instead; all nodes send those, for managers of that age.
+/// One task may read while another one writes. The methods throw `CallFailure` and
+/// `CancellationError`.
 package final class NodeCall: Sendable {
     /// The largest part of a body or a reply.
     static let partBytes = 256 << 10
-    /// Parts that may wait at the node, which ends a call with more than 1 MiB unread.
+    /// Parts that may wait for the socket, or at an older node, which ends a call with more unread.
     private static let window = 3
 
     private let id: CallID
@@ -51,7 +52,7 @@ package final class NodeCall: Sendable {
     package func write(_ bytes: [UInt8]) async throws {
         for start in stride(from: 0, to: bytes.count, by: Self.partBytes) {
             try await pipe.takeCredit()
-            send(Self.part(of: bytes, from: start))
+            inbox.post(.part(id, Self.part(of: bytes, from: start)))
         }
     }
 

@@ -25,6 +25,8 @@ enum PortPost: Sendable {
     case signed(Dispatch.LinkID, SignResult)
     case requestCall(CallID, CallRequest, CallPipe)
     case input(CallID, [UInt8])
+    /// A part of a body, whose writer waits for room.
+    case part(CallID, [UInt8])
     case dropCall(CallID)
     case resumeCall(CallID)
     case replace(PortContext)

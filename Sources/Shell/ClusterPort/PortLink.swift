@@ -13,6 +13,8 @@ final class PortLink {
     var expiredKey: [UInt8]?
     /// What came after the messages that wait while the stream is paused.
     var fault: StreamFault?
+    /// The call whose body TCP holds back while the node is slow, and its parts that wait here.
+    var body: (pipe: CallPipe, unsentParts: Int)?
     /// Whether frames wait to be sent in this turn.
     var isQueued = false
     /// The unsent bytes that the table has counted.
@@ -35,13 +37,23 @@ final class PortLink {
         acceptedAt = now
     }
 
+    /// Lets the writer of a body go on once the socket has taken most of it.
+    func admitParts() {
+        guard let (pipe, parts) = body, parts > 0, stream.unsentCount <= NodeCall.partBytes else {
+            return
+        }
+        body?.unsentParts = 0
+        pipe.addCredits(parts)
+    }
+
     /// Notes since when the other side lets this one wait.
     fileprivate func note(hasNews: Bool, at now: Moment) {
         let isWaiting = stream.hasPart && !stream.isPaused
         partSince = isWaiting ? (hasNews ? now : partSince ?? now) : nil
         let hasSent = stream.sentTotal != sentCounted
         sentCounted = stream.sentTotal
-        unsentSince = stream.unsentCount == 0 ? nil : hasSent ? now : unsentSince ?? now
+        unsentSince =
+            stream.unsentCount == 0 || body != nil ? nil : hasSent ? now : unsentSince ?? now
         endingSince = stream.isEnding ? endingSince ?? now : nil
     }
 

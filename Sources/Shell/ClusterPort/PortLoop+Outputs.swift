@@ -37,6 +37,7 @@ extension PortLoop {
             case .lost(let node): hooks.lost(node)
             case .left(let node): hooks.left(node)
             case .answer(let id, let frame):
+                if frame == .credit, !takesCredit(for: id) { continue }
                 if arrived == nil { arrived = (id, []) }
                 arrived?.frames.append(frame)
             case .endCall(let id, let failure):
@@ -85,6 +86,18 @@ extension PortLoop {
         counters.set(.open, table.links.count)
         guard let connection = link.stream.detach(sockets.poller) else { return }
         hooks.adopt(connection, status, node)
+    }
+
+    /// Whether a node's report of room counts; the first one accepts the call.
+    private mutating func takesCredit(for id: CallID) -> Bool {
+        guard let link = speaker, let pipe = calls[id]?.pipe else { return true }
+        if link.body != nil { return false }
+        if dispatch.pausesReading(of: id) {
+            link.body = (pipe, 0)
+            link.stream.allowSlowPeer()
+            calls[id]?.link = link
+        }
+        return true
     }
 
     /// Gives the frames of a call to its reader, and stops the node while that one is slow.

@@ -106,6 +106,9 @@ struct PortLoop: ~Copyable {
                 calls[id] = (pipe, nil)
                 handle(.requestCall(id, request))
             case .input(let id, let bytes): handle(.input(id, bytes))
+            case .part(let id, let bytes):
+                calls[id]?.link?.body?.unsentParts += 1
+                handle(.input(id, bytes))
             case .dropCall(let id):
                 calls[id] = nil
                 handle(.dropCall(id))
@@ -279,6 +282,7 @@ struct PortLoop: ~Copyable {
     private mutating func settle(_ link: PortLink, hasNews: Bool, at now: Moment) {
         guard table[link.id.raw] != nil else { return }
         link.stream.watch(sockets.poller)
+        link.admitParts()
         table.settle(link, limits, hasNews: hasNews, at: now)
         counters.set(.open, table.links.count)
     }
@@ -296,6 +300,7 @@ struct PortLoop: ~Copyable {
     private mutating func expire() {
         let now = Clock.now()
         for link in table.takeDue(limits, at: now) {
+            if link.body != nil { link.stream.resetOnClose() }
             drop(link, link.stream.isEnding ? nil : link.deadline(limits)?.reason)
         }
     }

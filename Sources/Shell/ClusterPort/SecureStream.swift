@@ -42,6 +42,10 @@ final class SecureStream<Incoming: FrameMessage> {
     /// The number of sent bytes after which the buffer drops them.
     private static var sentBytesMax: Int { 1 << 20 }
 
+    /// The time in which the other machine has to acknowledge data, and the sign of life that the
+    /// kernel asks for on an idle connection.
+    private static var silenceSeconds: Int32 { 20 }
+
     /// The stream's name in the poller.
     let token: UInt64
     private let raw: Int32
@@ -109,16 +113,21 @@ final class SecureStream<Incoming: FrameMessage> {
     func trustPeer() { reader.isPeerKnown = true }
 
     /// Begins to watch the stream.
-    ///
-    /// `silenceSeconds`: the time in which the other machine has to acknowledge data, and the sign
-    /// of life that the kernel asks for on an idle connection.
-    func open(_ poller: borrowing Poller, silenceSeconds: Int32 = 20) throws(SystemError) {
+    func open(_ poller: borrowing Poller) throws(SystemError) {
         // Frames are short, and the peer waits for them.
         try Sockets.sendAtOnce(raw)
-        try Sockets.giveUp(raw, afterMilliseconds: silenceSeconds * 1000)
-        try Sockets.keepAlive(raw, idleSeconds: silenceSeconds)
+        try Sockets.giveUp(raw, afterMilliseconds: Self.silenceSeconds * 1000)
+        try Sockets.keepAlive(raw, idleSeconds: Self.silenceSeconds / 2, againSeconds: 2)
         try poller.add(raw, token: token, for: interest)
     }
+
+    /// Notices a dead machine as soon as its distance allows.
+    ///
+    /// A manager's kernel answers however busy the manager is, and another one may lead by then.
+    func followDistance() { Sockets.followDistance(of: raw) }
+
+    /// Makes the peer see the close at once, although it has not read what was sent.
+    func resetOnClose() { Sockets.resetOnClose(raw) }
 
     /// Lets the peer leave data unread for any time; keepalives still find a dead machine.
     ///

@@ -45,7 +45,7 @@ struct CallTests {
         try reception.say(.openCall(ids[2]), on: log)
         reception.dispatch.handle(.closed(log), at: reception.now)
         try reception.say(.beat, on: link)
-        try reception.wait(milliseconds: 10_000)
+        try reception.wait(milliseconds: 20_000)
         #expect(
             reception.logLines == [
                 "end: it is not connected",

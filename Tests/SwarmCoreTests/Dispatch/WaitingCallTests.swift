@@ -58,7 +58,7 @@ struct WaitingCallTests {
                 wanted.append(
                     (
                         "\(number) \(onLeader ? "" : "reader:2377")",
-                        now.advanced(milliseconds: 10_000)
+                        now.advanced(milliseconds: 20_000)
                     )
                 )
             }
@@ -86,11 +86,11 @@ struct WaitingCallTests {
         #expect(after == ["end: it is not connected", "end: it is not connected"])
     }
 
-    @Test("a call ends after ten seconds")
+    @Test("a call ends after twenty seconds")
     func limit() throws {
         var swarm = try Swarm()
         try swarm.call(1)
-        try swarm.leader.wait(milliseconds: 10_000)
+        try swarm.leader.wait(milliseconds: 20_000)
         let lines = swarm.leader.logLines
         #expect(lines == ["end: it did not answer"])
     }

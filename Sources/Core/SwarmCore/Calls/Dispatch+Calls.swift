@@ -6,7 +6,7 @@ extension Dispatch {
         guard let node = request.callee(in: state) else {
             return put(.endCall(id, .unassigned))
         }
-        let limit = now.advanced(milliseconds: Rules.greetingMilliseconds)
+        let limit = now.advanced(milliseconds: Rules.callMilliseconds)
         calls.own[id] = OwnCall(node: node, link: nil, limit: limit)
         noteLimit(limit)
         guard isLeading else {
@@ -36,7 +36,7 @@ extension Dispatch {
         guard let node = request.callee(in: state), state.find(node) != nil else {
             return
         }
-        let limit = now.advanced(milliseconds: Rules.greetingMilliseconds)
+        let limit = now.advanced(milliseconds: Rules.callMilliseconds)
         noteLimit(limit)
         send(.init(id: id, request: request, caller: address, limit: limit), to: node)
     }
@@ -85,6 +85,11 @@ extension Dispatch {
         }
         calls.own[id]?.link = link
         use(link, as: .call(id), until: .distantFuture)
+    }
+
+    /// Whether the node of a call stops reading while it is slow, instead of ending the call.
+    package func pausesReading(of id: CallID) -> Bool {
+        calls.own[id].flatMap { state.find($0.node) }?.value.level ?? .first >= .resets
     }
 
     /// Ends a call, unless it has ended; the failure is nil if there is no more of it.

@@ -100,6 +100,10 @@ extension Dispatch {
         static let gatherMilliseconds: UInt64 = 20
         /// The time in milliseconds for a connection to become a session or a call.
         static let greetingMilliseconds: UInt64 = 10_000
+        /// What a request gets in addition once it waits for the managers' disks.
+        static let storingMilliseconds: UInt64 = 20_000
+        /// The time in milliseconds for a node to open a call, also while it looks for a new leader.
+        static let callMilliseconds: UInt64 = 20_000
         /// Connections of all nodes without a certificate that are neither a session nor a call.
         static let strangersMax = 1_000
         /// The same for each node with a certificate.
@@ -173,6 +177,8 @@ extension Dispatch {
         var withheld: NodeDescription?
         /// The node's tasks that wait for other nodes before they stop.
         var drains: [TaskID: Drain] = [:]
+        /// Whether its limit includes the time to store a request.
+        var waitsForDisks = false
         /// The connection is closed then.
         var limit: Moment
     }

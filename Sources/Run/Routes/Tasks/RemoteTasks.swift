@@ -20,7 +20,13 @@ final class RemoteTasks: Sendable {
     private struct Call {
         let stream: NodeCall
         /// Until then it takes more requests: one `docker exec` makes four.
-        let expiry = ContinuousClock.now + .seconds(2)
+        let expiry: ContinuousClock.Instant
+        /// The latest expiry; the node serves a call for longer.
+        let end: ContinuousClock.Instant
+
+        init(stream: NodeCall, until end: ContinuousClock.Instant = .now + .seconds(15)) {
+            (self.stream, self.end, expiry) = (stream, end, min(end, .now + .seconds(2)))
+        }
 
         var isExpired: Bool { expiry <= .now || !stream.isOpen }
     }
@@ -74,7 +80,9 @@ final class RemoteTasks: Sendable {
                     try await output.write(held)
                     held = []
                 }
-                if call.stream.isOpen { keep(call, for: task.id) }
+                if call.stream.isOpen {
+                    keep(Call(stream: call.stream, until: call.end), for: task.id)
+                }
                 group.cancelAll()
                 if head.createsExec { note(execIn: held, of: task.id) }
                 try await output.write(held)
