@@ -113,11 +113,11 @@ extension NodeLifecycle {
 
     /// Times in milliseconds.
     enum Rules {
-        /// For a new or restarted member to take part; its command succeeds in any case.
+        /// For the first or a restarted member to take part; its command succeeds in any case.
         static let ready: UInt64 = 3_000
         /// For the only manager to lead, the others to demote one, or a manager to answer.
-        static let consensus: UInt64 = 10_000
-        /// For a manager to read its log, and for a recovered one to lead too.
+        static let consensus: UInt64 = 30_000
+        /// For a manager to read its log, a recovered one to lead, and a new node to have its role.
         static let recovery: UInt64 = 60_000
         /// For containers to be removed, and the same while the container engine does not answer.
         static let removal: UInt64 = 60_000

@@ -29,8 +29,8 @@ extension NodeLifecycle {
 
         var timeout: UInt64 {
             switch self {
-            case .alone: Rules.recovery
-            case .connected: Rules.consensus
+            case .alone, .joined: Rules.recovery
+            case .connected, .locked: Rules.consensus
             default: Rules.ready
             }
         }
@@ -100,7 +100,14 @@ extension NodeLifecycle {
     /// Nil if the command has had its effect all the same.
     private func timeout(of goal: Goal) -> NodeFault? {
         switch goal {
-        case .started, .created, .joined, .unlocked: nil
+        case .started, .created, .unlocked: nil
+        case .joined:
+            NodeFault(
+                .unavailable,
+                "Timeout was reached before node joined. The attempt to join the swarm will continue "
+                    + "in the background. Use the \"docker info\" command to see the current swarm "
+                    + "status of your node."
+            )
         case .alone:
             NodeFault(
                 .failed,

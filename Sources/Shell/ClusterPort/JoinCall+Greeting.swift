@@ -17,10 +17,10 @@ extension JoinCall {
         case unknown(String)
     }
 
-    /// Finds out without joining; blocks for up to two seconds.
+    /// Finds out without joining; blocks for up to six seconds.
     package static func listener(at manager: String, for token: JoinToken) -> Listener {
         do {
-            let deadline = Clock.now().advanced(milliseconds: 2_000)
+            let deadline = Clock.now().advanced(milliseconds: 6_000)
             let call = try ManagerCall(
                 manager,
                 until: deadline,

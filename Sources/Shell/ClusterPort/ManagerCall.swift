@@ -139,9 +139,12 @@ struct ManagerCall {
 
 /// A connection that blocks its thread until the other side answers.
 final class JoinTalk {
+    /// The time that a manager gets to store a new member, which may take six syncs of its disk.
+    private static let storingMilliseconds: UInt64 = 25_000
+
     let stream: SecureStream<DispatchMessage>
     private let poller: Poller
-    private let deadline: Moment
+    private var deadline: Moment
     private var scratch = StreamScratch()
     private var events: [Poller.Event] = []
     private var fault: StreamFault?
@@ -179,6 +182,11 @@ final class JoinTalk {
     var localAddress: IPAddress? { stream.localAddress }
 
     func ask(_ question: NodeMessage) throws(StreamFault) -> DispatchMessage {
+        switch question {
+        case .join, .enlist:
+            deadline = max(deadline, Clock.now().advanced(milliseconds: Self.storingMilliseconds))
+        default: break
+        }
         stream.send(question.frame)
         return try next()
     }

@@ -31,6 +31,7 @@ extension Dispatch {
             let reason = "the swarm uses features that this node lacks; upgrade Waggle on it"
             return refuse(id, .later, reason)
         }
+        waitForDisks(on: id)
         let place = RaftID(max(1, idGenerator.number()))
         let status = ManagerStatus(raftID: place, address: "\(endpoint)", rules: offer.rules)
         queue.add(

@@ -138,6 +138,7 @@ extension Dispatch {
             return refuse(id, .invalid, "a connection asks for one certificate at a time")
         }
         links[id]?.request = request
+        waitForDisks(on: id)
         let isRenewal = if case .renewal = request { true } else { false }
         put(.sign(id, request: text, node: node, role: role, isRenewal: isRenewal))
     }

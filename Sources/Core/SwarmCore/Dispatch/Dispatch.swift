@@ -281,6 +281,13 @@ package struct Dispatch: ~Copyable, Engine {
         noteLimit(limit)
     }
 
+    /// Keeps a connection open while its request is stored; a session has its own limit.
+    mutating func waitForDisks(on id: LinkID) {
+        guard let link = links[id], case .other = link.use, !link.waitsForDisks else { return }
+        links[id]?.waitsForDisks = true
+        links[id]?.limit = link.limit.advanced(milliseconds: Rules.storingMilliseconds)
+    }
+
     mutating func noteLimit(_ limit: Moment) { nextLook = min(nextLook, limit) }
 
     private mutating func release(_ link: Link) {
