@@ -98,6 +98,8 @@ extension NodeSession {
         ///
         /// Managers replace its tasks after 30.
         static let isolatedTenths = 24
+        /// The same once the last leader has resigned; the next one waits for 60 from its start.
+        static let leaderlessTenths = 44
         /// The pause in milliseconds before a renewal is tried again; it doubles up to an hour.
         static let renewalMin: UInt64 = 60_000
         static let renewalMax: UInt64 = 3_600_000

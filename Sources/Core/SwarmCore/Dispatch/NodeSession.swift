@@ -51,6 +51,8 @@ package struct NodeSession: ~Copyable, Engine {
     /// When the beat was sent that has no answer yet.
     private var beat: Moment?
     private var isIsolated = true
+    /// The manager of the last session, and whether it has said since that it no longer leads.
+    private var last: (manager: String?, hasResigned: Bool) = (nil, false)
     private var trouble: Complaint?
     private var renewal = CertificateRenewal()
     private var outputs = Deque<Output>()
@@ -171,7 +173,10 @@ package struct NodeSession: ~Copyable, Engine {
     private mutating func put(_ output: Output) { outputs.append(output) }
 
     private var nextBeat: Moment { proven.advanced(by: period) }
-    private var isolation: Moment { proven.advanced(by: period * Rules.isolatedTenths / 10) }
+    private var isolation: Moment {
+        let tenths = last.hasResigned ? Rules.leaderlessTenths : Rules.isolatedTenths
+        return proven.advanced(by: period * tenths / 10)
+    }
 
     // MARK: Connections
 
@@ -244,6 +249,7 @@ package struct NodeSession: ~Copyable, Engine {
             }
             put(.close)
             if refusal.kind != .elsewhere { renewal.isRefused = true }
+            if refusal.kind == .elsewhere, search.best == last.manager { last.hasResigned = true }
             // A manager refuses a session only for the dates of the certificate. If it refuses the renewal too,
             // its clock may be wrong, so the node tries both in turn.
             if phase == .greeting, refusal.kind != .elsewhere {
@@ -305,6 +311,7 @@ package struct NodeSession: ~Copyable, Engine {
         search.welcome(welcome.managers.map(\.address))
         guard case .greeting = phase else { return }
         phase = .open
+        last = (search.best, false)
         facts.leaderLevel = welcome.level
         renewal.resume(at: now)
         prove(began)

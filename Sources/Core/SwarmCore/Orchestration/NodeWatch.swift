@@ -27,7 +27,7 @@ struct NodeWatch: Sendable {
         /// For a node that has not come to this leader yet.
         init(in state: ClusterState, at now: Moment) {
             let period = NodeWatch.period(state)
-            disconnected = now.advanced(by: period).advanced(milliseconds: returnMilliseconds)
+            disconnected = now.advanced(by: period * 2).advanced(milliseconds: returnMilliseconds)
             down = now.advanced(by: period * (periodsMax * 2))
         }
 
