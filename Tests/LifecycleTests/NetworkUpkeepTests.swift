@@ -53,17 +53,17 @@ struct NetworkUpkeepTests {
         #expect(bench.jobs() == [.admit(task)])
     }
 
-    @Test("a container whose network's table does not come starts after two seconds")
+    @Test("a container whose network's table does not come starts after four seconds")
     func limit() throws {
         var bench = Bench()
         let task = try #require(TaskID("task"))
         bench.handle(backends(.table))
         bench.handle(.starting(task, networks: ["shop", "slow"]))
         bench.finish(bench.jobs())
-        bench.now = Moment.zero.advanced(milliseconds: 1_999)
+        bench.now = Moment.zero.advanced(milliseconds: 3_999)
         #expect(bench.jobs() == [])
         bench.now = bench.upkeep.nextWake
-        #expect(bench.now.milliseconds(since: .zero) == 2_000 && bench.jobs() == [.admit(task)])
+        #expect(bench.now.milliseconds(since: .zero) == 4_000 && bench.jobs() == [.admit(task)])
     }
 
     @Test("an address that comes late, or another MTU, starts a repair at once")

@@ -7,8 +7,8 @@ import SwarmCore
 /// The first container of a network on this node would otherwise start before the names and virtual
 /// IPs of other nodes have arrived, and a program that connects only once would fail.
 struct StartingContainers: Sendable {
-    /// The longest wait, for a node whose gossip is blocked.
-    private static let limitMilliseconds: UInt64 = 2_000
+    /// The longest wait, for a node whose gossip is blocked; a distant table takes three round trips.
+    private static let limitMilliseconds: UInt64 = 4_000
 
     private struct Wait {
         let task: TaskID

@@ -44,6 +44,8 @@ package enum PathFault: String, Hashable, Sendable, Codable {
 /// Each round has a fixed number of probes at most, however many nodes there are.
 package struct PathWatch: Sendable {
     package static let roundMilliseconds: UInt64 = 1_000
+    /// The time for answers on a path that may be only slow.
+    package static let patientMilliseconds: UInt64 = 2_500
     /// The pings by which losses are counted.
     package static let pings = 40
     /// Paths that work and are tested in one round.
@@ -86,6 +88,12 @@ package struct PathWatch: Sendable {
         return (failing.prefix(Self.retriesPerRound) + due.prefix(Self.turnsPerRound)).map(\.probe)
     }
 
+    /// The time for a round's probes; a path gets more before it counts as broken.
+    package func milliseconds(for due: [PathProbe]) -> UInt64 {
+        let isLast = due.contains { known[$0.path]?.failures == Self.failuresMax - 1 }
+        return isLast ? Self.patientMilliseconds : Self.roundMilliseconds
+    }
+
     package mutating func note(_ fault: PathFault?, on path: OverlayPath) {
         let failures = fault == nil ? 0 : (known[path]?.failures ?? 0) + 1
         known[path] = Known(
@@ -106,7 +114,7 @@ package struct PathWatch: Sendable {
         due.filter { known[$0.path]?.fault == nil && (wasSlow || known[$0.path]?.losses != nil) }
     }
 
-    /// Takes how many of `pings` were answered in time; none are on a path that is only slow.
+    /// Takes how many of `pings` were answered; none are on a path that is broken.
     package mutating func note(answered: Int, on path: OverlayPath) {
         let first = known[path]?.losses?.lowerBound ?? round
         known[path]?.losses = (1...Self.pings * 9 / 10).contains(answered) ? first...round : nil

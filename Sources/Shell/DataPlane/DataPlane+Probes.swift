@@ -12,13 +12,19 @@ extension DataPlane {
         _ probes: [Probe],
         in place: OverlayPlace,
         from source: IPAddress? = nil,
-        milliseconds: UInt64
+        milliseconds: UInt64,
+        countsLosses: Bool = false
     ) async -> [Probe.Result]? {
         if probes.isEmpty { return [] }
         let path = settings.path(of: place)
         return try? await onThread { () throws(OverlayProblem) in
             try? NetworkNamespace.inside(path: path) { () throws(SystemError) in
-                try Probe.run(probes, from: source, milliseconds: milliseconds)
+                try Probe.run(
+                    probes,
+                    from: source,
+                    milliseconds: milliseconds,
+                    countsLosses: countsLosses
+                )
             }
         }.get()
     }
@@ -39,12 +45,20 @@ extension DataPlane {
     }
 
     /// How many of some pings are answered on each path, without a second try.
+    ///
+    /// Each path is counted by itself, since the wait follows its distance.
     package func count(_ pings: Int, on all: [PathProbe]) async -> [OverlayPath: Int] {
-        await send(
-            all,
-            { Array(repeating: .echo($0.address, bytes: 64), count: pings) },
-            milliseconds: Probe.repeatMilliseconds - 10
-        ).mapValues { $0.count { $0 == .answered } }
+        var counts: [OverlayPath: Int] = [:]
+        for path in all {
+            let results = await send(
+                [path],
+                { Array(repeating: .echo($0.address, bytes: 64), count: pings) },
+                milliseconds: PathWatch.patientMilliseconds,
+                countsLosses: true
+            )
+            counts[path.path] = results[path.path]?.count { $0 == .answered }
+        }
+        return counts
     }
 
     /// The largest MTU between the nodes with which packets pass these paths, to ten bytes.
@@ -68,7 +82,8 @@ extension DataPlane {
     private func send(
         _ all: [PathProbe],
         _ probes: (PathProbe) -> [Probe],
-        milliseconds: UInt64
+        milliseconds: UInt64,
+        countsLosses: Bool = false
     ) async -> [OverlayPath: [Probe.Result]] {
         let kinds = [false, true].map { kind in all.filter { $0.path.isEncrypted == kind } }
         let lists = kinds.map { $0.flatMap(probes) }
@@ -77,9 +92,15 @@ extension DataPlane {
             lists[0],
             in: .network(.mesh),
             from: source,
-            milliseconds: milliseconds
+            milliseconds: milliseconds,
+            countsLosses: countsLosses
         )
-        async let encrypted = probe(lists[1], in: .network(.wireGuard), milliseconds: milliseconds)
+        async let encrypted = probe(
+            lists[1],
+            in: .network(.wireGuard),
+            milliseconds: milliseconds,
+            countsLosses: countsLosses
+        )
         var found: [OverlayPath: [Probe.Result]] = [:]
         for (paths, results) in zip(kinds, await [plain, encrypted]) {
             guard let results, !paths.isEmpty else { continue }

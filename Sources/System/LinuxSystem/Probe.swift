@@ -21,24 +21,29 @@ package enum Probe: Hashable, Sendable {
 
     /// Sends all probes at once, and blocks until each has a result or the time is over.
     ///
-    /// `source`: the address to send from; nil lets the kernel choose.
+    /// `source`: the address to send from; nil lets the kernel choose. `countsLosses`: sends each ping
+    /// once, and ends soon after the first answer, however distant the machine is.
     package static func run(
         _ probes: [Probe],
         from source: IPAddress? = nil,
-        milliseconds: UInt64
+        milliseconds: UInt64,
+        countsLosses: Bool = false
     ) throws(SystemError) -> [Result] {
-        try exchange(probes, from: source, milliseconds: milliseconds).results
+        try exchange(probes, from: source, milliseconds: milliseconds, countsLosses: countsLosses)
+            .results
     }
 
     /// The same, with the beginning of each datagram's reply, by the place of its probe.
     package static func exchange(
         _ probes: [Probe],
         from source: IPAddress? = nil,
-        milliseconds: UInt64
+        milliseconds: UInt64,
+        countsLosses: Bool = false
     ) throws(SystemError) -> (results: [Result], replies: [Int: [UInt8]]) {
         var replies: [Int: [UInt8]] = [:]
         let poller = try Poller()
-        let end = Clock.now().advanced(milliseconds: milliseconds)
+        let start = Clock.now()
+        var end = start.advanced(milliseconds: milliseconds)
         var results = [Result?](repeating: nil, count: probes.count)
         var sockets: [Int: ProbeSocket] = [:]
         var pings: ProbeSocket?
@@ -64,7 +69,9 @@ package enum Probe: Hashable, Sendable {
         while results.contains(nil), Clock.now() < end {
             if next <= Clock.now() {
                 let isRepeat = next != .zero
-                next = Clock.now().advanced(milliseconds: repeatMilliseconds)
+                next =
+                    countsLosses
+                    ? .distantFuture : Clock.now().advanced(milliseconds: repeatMilliseconds)
                 for (place, probe) in probes.enumerated() where results[place] == nil {
                     probe.send(by: sockets[place] ?? pings, id: id, number: UInt16(clamping: place))
                     // TCP itself waits a second. The first socket stays, for a slow network.
@@ -90,6 +97,10 @@ package enum Probe: Hashable, Sendable {
                 if icmp[4...5].elementsEqual(id.bytes), place < probes.count {
                     results[place] = .answered
                 }
+            }
+            if countsLosses, results.contains(.answered) {
+                let roundTrip = Clock.now().milliseconds(since: start)
+                end = min(end, start.advanced(milliseconds: 2 * roundTrip + repeatMilliseconds))
             }
         }
         return (results.map { $0 ?? .silent }, replies)

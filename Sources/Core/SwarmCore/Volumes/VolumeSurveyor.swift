@@ -38,7 +38,7 @@ package struct VolumeSurveyor: Engine, Sendable {
     package enum WakeReason: Hashable, Sendable { case due }
 
     /// How long a node may take to answer.
-    package static let timeout = Duration.seconds(5)
+    package static let timeout = Duration.seconds(15)
     private static let callsMax = 32
     /// The volumes of one answer that count, and those of one entry of the log.
     private static let (volumesMax, reportsMax) = (20_000, 1_000)

@@ -62,7 +62,10 @@ package final class PathMonitor: Sendable {
             }
             let due = watch.next(of: probes)
             if !due.isEmpty {
-                for (path, fault) in await plane.test(due, milliseconds: period) {
+                for (path, fault) in await plane.test(
+                    due,
+                    milliseconds: watch.milliseconds(for: due)
+                ) {
                     watch.note(fault, on: path)
                 }
                 let suspects = watch.suspects(

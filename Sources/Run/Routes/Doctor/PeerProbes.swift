@@ -19,7 +19,9 @@ struct PeerProbes: Sendable {
 
     /// Time for five attempts.
     static let milliseconds: UInt64 = 1_300
-    private static let measureMilliseconds: UInt64 = 400
+    /// Time for a distant node, whose order may be late too; only a fault uses all of it.
+    private static let patientMilliseconds: UInt64 = 3_000
+    private static let pause = Duration.milliseconds(100)
 
     let tables: OverlayTables
     private let monitor: PathMonitor?
@@ -62,7 +64,7 @@ struct PeerProbes: Sendable {
     /// The results by the nodes' numbers; this node's own has only its published port.
     func run(_ order: NodeExaminer.Order) async -> [Int: PeerResult] {
         if order.peers.isEmpty { return [:] }
-        let end = ContinuousClock.now + .milliseconds(Self.milliseconds)
+        let end = ContinuousClock.now + .milliseconds(Self.patientMilliseconds)
         async let marks: Void = sendMarks(order)
         async let paths = testPaths(to: order.peers)
         var results = await connect(order)
@@ -74,16 +76,13 @@ struct PeerProbes: Sendable {
             }
         }
         await marks
-        // The others send for as long.
-        try? await Task.sleep(until: end)
         for (key, port, sockets) in listeners {
-            let heard = sockets.flatMap { $0.datagrams() }
             guard !sockets.isEmpty,
                 order.own.map({ address(of: $0, port) != nil }) ?? true
             else { continue }
-            for peer in order.peers where address(of: peer, port) != nil {
-                results[peer.number]?[keyPath: key] = heard.contains(Self.mark(peer.number))
-            }
+            let senders = order.peers.filter { address(of: $0, port) != nil }.map(\.number)
+            let heard = await Self.listen(on: sockets, for: senders, until: end)
+            for sender in senders { results[sender]?[keyPath: key] = heard.contains(sender) }
         }
         // What the node would repair within a minute must not fail the repeated probes too.
         if tables.isComplete,
@@ -95,6 +94,23 @@ struct PeerProbes: Sendable {
             _ = await monitor?.plane.repair()
         }
         return results
+    }
+
+    /// The nodes whose marks have arrived, once all have or the time is over.
+    private static func listen(
+        on sockets: [ProbeListener],
+        for senders: [Int],
+        until end: ContinuousClock.Instant
+    ) async -> [Int] {
+        var marks: Set<[UInt8]> = []
+        while true {
+            marks.formUnion(sockets.flatMap { $0.datagrams() })
+            let heard = senders.filter { marks.contains(mark($0)) }
+            // These sockets are in no poller, and the wait is short.
+            guard heard.count < senders.count, .now < end,
+                (try? await Task.sleep(for: pause)) != nil
+            else { return heard }
+        }
     }
 
     private static func mark(_ number: Int) -> [UInt8] {
@@ -121,7 +137,11 @@ struct PeerProbes: Sendable {
     }
 
     /// Runs probes from the node's own namespace; empty if that is not possible.
-    static func run(_ probes: [Probe], from source: IPAddress? = nil) async -> [Probe.Result] {
+    static func run(
+        _ probes: [Probe],
+        from source: IPAddress? = nil,
+        milliseconds: UInt64 = milliseconds
+    ) async -> [Probe.Result] {
         await onThread { (try? Probe.run(probes, from: source, milliseconds: milliseconds)) ?? [] }
     }
 
@@ -149,9 +169,12 @@ struct PeerProbes: Sendable {
         async let routedResults = monitor?.plane.probe(
             routed,
             in: .network(.mesh),
-            milliseconds: Self.milliseconds
+            milliseconds: Self.patientMilliseconds
         )
-        let directResults = await Self.run(direct.map { .connect($0.endpoint) })
+        let directResults = await Self.run(
+            direct.map { .connect($0.endpoint) },
+            milliseconds: Self.patientMilliseconds
+        )
         var results: [Int: PeerResult] = [:]
         for (port, result) in Array(zip(direct, directResults))
             + zip(forwarded, await routedResults ?? [])
@@ -178,9 +201,12 @@ struct PeerProbes: Sendable {
                 }
             }
         }
-        let faults = await monitor.plane.test(paths.map(\.probe), milliseconds: Self.milliseconds)
+        let faults = await monitor.plane.test(
+            paths.map(\.probe),
+            milliseconds: Self.patientMilliseconds
+        )
         let narrow = paths.map(\.probe).filter { faults[$0.path] == .tooLarge }
-        let sizes = await monitor.plane.measure(narrow, milliseconds: Self.measureMilliseconds)
+        let sizes = await monitor.plane.measure(narrow, milliseconds: Self.milliseconds)
         return paths.compactMap { peer, probe in
             guard let fault = faults[probe.path] else { return nil }
             var found = PeerResult.Path(fault: fault, mtu: sizes[probe.path])

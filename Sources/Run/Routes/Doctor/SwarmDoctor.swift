@@ -12,8 +12,8 @@ import Waiting
 /// Answers `waggle doctor`: for this node, and on a manager for the whole swarm.
 package struct SwarmDoctor: Sendable {
     /// How long a node may take to say that it is ready, and then to report.
-    private static let readyTimeout = Duration.milliseconds(2_500)
-    private static let reportTimeout = Duration.seconds(8)
+    private static let readyTimeout = Duration.seconds(8)
+    private static let reportTimeout = Duration.seconds(15)
     /// In a large swarm, a node probes the manager that asks and this many neighbours on each side.
     private static let neighbours = 15
 

@@ -12,7 +12,7 @@ import Waiting
 
 /// Finds the resolver that a user means by `--from`, on a manager also on other nodes.
 package struct ResolverSearch: Sendable {
-    private static let callTimeout = Duration.seconds(8)
+    private static let callTimeout = Duration.seconds(15)
     /// A node that has just failed may still have running tasks in the state.
     private static let nodesTriedMax = 3
 
@@ -118,7 +118,7 @@ package struct ResolverSearch: Sendable {
             throw DockerFault(404, "no node \(id)")
         }
         if node.id == swarm.manager?.node { return .strings(await local.problems()) }
-        return .strings(try await call(node, .problems, within: .seconds(3)) as [String])
+        return .strings(try await call(node, .problems, within: .seconds(8)) as [String])
     }
 
     /// The other nodes that can answer, each with its own name for the resolver; never empty.

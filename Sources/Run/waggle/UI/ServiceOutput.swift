@@ -61,7 +61,7 @@ package struct ServiceOutput: Sendable {
         )
         let (name, response) = (
             Table.cell(task["name"]),
-            await withTimeout(.seconds(3)) { try? await daemon.send(request) }
+            await withTimeout(.seconds(8)) { try? await daemon.send(request) }
         )
         guard let response, response.status < 500 else {
             return "\(name): unknown, since its node does not answer"

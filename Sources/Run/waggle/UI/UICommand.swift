@@ -19,7 +19,7 @@ struct UICommand: AsyncParsableCommand {
         _ = try await daemon.send("GET", ["swarm", "overview"])
         let token = KernelRandom.bytes(16).map { String(UInt16($0) + 256, radix: 16).dropFirst() }
             .joined()
-        let client = APIClient(socketPath: daemon.client.socketPath, timeoutMilliseconds: 4_000)
+        let client = APIClient(socketPath: daemon.client.socketPath, timeoutMilliseconds: 10_000)
         let page = Page(token: token, daemon: client, showsLogs: logs)
         let address = SocketEndpoint(address: .v4(IPv4Address(127, 0, 0, 1)), port: port)
         var limits = APILimits()
