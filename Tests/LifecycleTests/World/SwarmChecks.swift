@@ -197,7 +197,7 @@ extension SwarmWorld {
         // A new leader gives nodes that it has not heard yet twice the time.
         let time = 2 * SwarmChecks.takeoverMilliseconds
         guard !plan.hasOperators, !plan.hasVolumes, !plan.hasBuilds, !plan.hasWrongClocks,
-            faults == checks.faults,
+            conditions == nil, faults == checks.faults,
             let steady = checks.steadySince,
             steady.advanced(milliseconds: time) <= now,
             // An update that has begun earlier stops tasks too.

@@ -113,7 +113,9 @@ final class SwarmMember {
     func propose(_ content: LogEntry.Content, for purpose: Proposal.Purpose, at now: Moment) {
         lastTag += 1
         let tag = ProposalTag(lastTag)
-        let until = now.advanced(milliseconds: Self.verdictMilliseconds)
+        let until = now.advanced(
+            milliseconds: Self.verdictMilliseconds + raft.distance.stallMilliseconds
+        )
         proposals.append(Proposal(tag: tag, purpose: purpose, until: until, term: raft.term))
         raft.handle(.propose([RaftProposal(tag: tag, content: content)]), at: now)
     }

@@ -13,9 +13,20 @@ struct SwarmLink {
     /// Nil for a node that joins.
     let identity: NodeIdentity?
     var isNodeOpen = true
+    /// Whether the manager's kernel has answered while the attempt was set aside.
+    var isAnswered = false
     var isManagerOpen = false
     var up = SwarmStream<SwarmPacket.Up>()
     var down = SwarmStream<SwarmPacket.Down>()
+}
+
+/// A session's attempts to connect.
+struct SwarmAttempts {
+    /// The manager of the last one.
+    var asked = ""
+    /// Earlier ones that stay open.
+    var earlier = EarlierAttempts<String, Dispatch.LinkID>()
+    var aside: Set<Dispatch.LinkID> = []
 }
 
 /// One direction of a connection: packets keep their order, whatever delays them.
@@ -23,6 +34,8 @@ struct SwarmStream<Packet: Sendable> {
     private var packets = Deque<Packet>()
     /// The number of packets that arrived while the network was cut.
     private var stuck = 0
+    /// When the last packet arrives.
+    var arrival = Moment.zero
 
     mutating func add(_ packet: Packet) { packets.append(packet) }
 
@@ -84,15 +97,44 @@ extension SwarmWorld {
 
     func send(up packet: SwarmPacket.Up, on id: Dispatch.LinkID) {
         links.open[id]?.up.add(packet)
-        schedule(.packet(id, isUp: true), at: arrival(on: id))
+        schedule(.packet(id, isUp: true), at: arrival(on: id, isUp: true))
     }
 
     func send(down packet: SwarmPacket.Down, on id: Dispatch.LinkID) {
         links.open[id]?.down.add(packet)
-        schedule(.packet(id, isUp: false), at: arrival(on: id))
+        schedule(.packet(id, isUp: false), at: arrival(on: id, isUp: false))
     }
 
-    private func arrival(on id: Dispatch.LinkID) -> Moment {
+    /// The round trip between two machines, in milliseconds.
+    func roundTrip(_ one: Int, _ other: Int) -> UInt64 {
+        let time = conditions?.roundTrip(one, other) ?? 0
+        return max(one, other) < plan.managers ? min(time, Conditions.managerRoundTripMax) : time
+    }
+
+    /// When a packet arrives under the plan's conditions, which is after the one before it.
+    func arrival(from: Int, to: Int, after last: Moment, isBusy: Bool = false) -> Moment? {
+        guard let conditions else { return nil }
+        let delay =
+            from == to
+            ? 0 : conditions.streamDelay(of: roundTrip(from, to), isBusy: isBusy, &generator)
+        return max(last, Moment(nanoseconds: now.nanoseconds + 200_000 + delay))
+    }
+
+    private func arrival(on id: Dispatch.LinkID, isUp: Bool) -> Moment {
+        if let link = links.open[id],
+            let time = arrival(
+                from: link.machine,
+                to: link.manager,
+                after: isUp ? link.up.arrival : link.down.arrival
+            )
+        {
+            if isUp {
+                links.open[id]?.up.arrival = time
+            } else {
+                links.open[id]?.down.arrival = time
+            }
+            return time
+        }
         // TCP repeats a lost packet.
         let delay = 200 + generator.within(0...800) + (isLost(on: id) ? 200_000 : 0)
         return Moment(nanoseconds: now.nanoseconds + delay * 1_000)
@@ -100,7 +142,8 @@ extension SwarmWorld {
 
     /// One packet in fifty is lost, but none of a node whose return is timed.
     private func isLost(on id: Dispatch.LinkID) -> Bool {
-        guard let link = links.open[id], machines[link.machine].replaced.isEmpty else {
+        guard conditions == nil, let link = links.open[id], machines[link.machine].replaced.isEmpty
+        else {
             return false
         }
         return generator.isLucky(percent: 2)

@@ -10,6 +10,7 @@ extension SwarmWorld {
         let machine = machines[place]
         guard machine.hasPower, !machine.isDaemonUp else { return }
         machine.boot += 1
+        links.attempts[place] = SwarmAttempts()
         machine.daemon = SwarmDaemon(seed: generator.next(), at: now)
         command(.start, on: place)
     }
@@ -53,7 +54,11 @@ extension SwarmWorld {
 
     func receive(_ packet: SwarmPacket.Down, on id: Dispatch.LinkID, _ place: Int) {
         guard let daemon = machines[place].daemon else { return }
-        if case .reached = packet { send(up: .opened, on: id) }
+        if case .reached = packet {
+            links.open[id]?.isAnswered = true
+            if links.attempts[place]?.aside.contains(id) == true { return }
+            send(up: .opened, on: id)
+        }
         if daemon.call?.link == id { return hear(packet, place) }
         guard daemon.link == id else { return hearCaller(packet, on: id, place) }
         checkKnown(packet, to: machines[place])
@@ -65,6 +70,37 @@ extension SwarmWorld {
             daemon.link = nil
             feed(.closed("\(reason)"), to: place)
         }
+    }
+
+    /// Connects the session, by an earlier attempt if the manager has answered that since.
+    private func connectSession(to manager: String, _ daemon: SwarmDaemon, _ place: Int) {
+        var attempts = links.attempts[place] ?? SwarmAttempts()
+        defer { links.attempts[place] = attempts }
+        attempts.asked = manager
+        let answered = attempts.earlier.take(to: manager, at: now) {
+            links.open[$0]?.isAnswered == true
+        }
+        guard let answered else {
+            daemon.link = connect(place, to: manager, as: daemon.identity)
+            return
+        }
+        daemon.link = answered
+        attempts.aside.remove(answered)
+        later(0, on: place) { world, _ in world.receive(.reached, on: answered, place) }
+    }
+
+    /// Keeps an attempt without an answer open for a while, where managers may be distant.
+    private func setAside(_ link: Dispatch.LinkID, _ place: Int) -> Bool {
+        guard conditions != nil, links.open[link]?.isAnswered == false,
+            var attempts = links.attempts[place]
+        else { return false }
+        attempts.earlier.keep(link, to: attempts.asked, at: now)
+        attempts.aside.insert(link)
+        links.attempts[place] = attempts
+        later(5_000) {
+            if $0.links.attempts[place]?.aside.remove(link) != nil { $0.closeNodeSide(link) }
+        }
+        return true
     }
 
     // MARK: Outputs
@@ -150,7 +186,7 @@ extension SwarmWorld {
     /// The part of `ManagerLink`.
     private func perform(_ output: NodeSession.Output, _ daemon: SwarmDaemon, _ place: Int) {
         switch output {
-        case .connect(let manager): daemon.link = connect(place, to: manager, as: daemon.identity)
+        case .connect(let manager): connectSession(to: manager, daemon, place)
         case .send(.describe) where plan.defect == .problemsOnlyInHello && checks.isBegun: break
         case .send(var message):
             if case .hello(var hello) = message {
@@ -162,7 +198,7 @@ extension SwarmWorld {
             }
             if let link = daemon.link { send(up: .message(message), on: link) }
         case .close:
-            guard let link = daemon.link.take() else { return }
+            guard let link = daemon.link.take(), !setAside(link, place) else { return }
             closeNodeSide(link)
             post(.closed, to: place, after: 5)
         case .assign(let change):
@@ -183,6 +219,7 @@ extension SwarmWorld {
             keep(text, daemon, place)
         case .answerCall(let id, let request, let caller):
             answerCall(id, request, to: caller, place)
+        case .isolated(true) where checks.isBegun: figures["isolated", default: 0] += 1
         case .isolated, .trouble, .leaving, .drained: break
         }
     }

@@ -55,7 +55,8 @@ extension SwarmWorld {
             if case .enlist(let identity) = call.kind { identity } else { nil }
         call.link = connect(place, to: call.asked, as: identity)
         daemon.call = call
-        askAgain(after: 1_000, place)
+        // A manager that has answered gets the time to store a member.
+        askAgain(after: conditions == nil ? 1_000 : 25_000, place)
     }
 
     private func askAgain(after milliseconds: UInt64, _ place: Int) {

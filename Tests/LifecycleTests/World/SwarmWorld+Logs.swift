@@ -33,6 +33,9 @@ extension SwarmWorld {
         manager.store = ClusterStore(state(of: member, at: member.disk.snapshot.position.index))
         (manager.told, manager.time, manager.identity) = (.zero, SwarmTime(), node.identity)
         member.start(seed: generator.next(), at: now)
+        let farthest = (0..<plan.managers).map { conditions == nil ? 0 : roundTrip(place, $0) }
+            .max()
+        member.raft.distance = Distance(roundTripMilliseconds: farthest ?? 0)
         tellSpace(on: place)
         manager.dispatch = Dispatch(log: claimedLog(of: member), seed: generator.next())
         report(manager)
@@ -163,6 +166,16 @@ extension SwarmWorld {
 
     func send(_ message: RaftMessage, from manager: SwarmManager) {
         guard let from = manager.place, let to = manager.member?.routes[message.to] else { return }
+        let pair = from * plan.nodes + to
+        if let time = arrival(
+            from: from,
+            to: to,
+            after: links.arrivals[pair] ?? .zero,
+            isBusy: true
+        ) {
+            links.arrivals[pair] = time
+            return schedule(.raft(message, from: from, to: to), at: time)
+        }
         // TCP repeats a lost one; here others overtake it.
         let delay = 200 + generator.within(0...800) + (generator.isLucky(percent: 1) ? 200_000 : 0)
         schedule(
@@ -260,6 +273,7 @@ extension SwarmWorld {
         if member.writing.contains(where: \.needsSync) {
             delay = 200 + generator.within(0...1_800)
             let isSlow = manager.machine?.faults.contains(.disk) ?? false
+            delay += 1_000 * (manager.place.flatMap { conditions?.syncs[$0] } ?? 0)
             if isSlow { delay += generator.within(0...2_000_000) }
         }
         let end = Moment(nanoseconds: now.nanoseconds + delay * 1_000)

@@ -58,6 +58,11 @@ extension SwarmWorld {
         let name = String("\(command)".prefix { $0 != "(" })
         note("\(machines[place].name): \(name): \(fault?.description ?? "done")")
         figures["\(name) \(fault == nil ? "done" : "refused")", default: 0] += 1
+        if case .join = command, fault == nil, machines[place].role == .manager, conditions != nil,
+            view(of: place).map({ $0.members.isVoter($0.log.raftID) }) != true
+        {
+            fail("\(machines[place].name) has joined, and is no manager yet")
+        }
         if case .leave = command, fault == nil { operations.left[place] = id }
     }
 

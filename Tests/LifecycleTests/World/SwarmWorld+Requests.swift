@@ -6,11 +6,10 @@ import SwarmCore
 
 /// Commands of users and nodes, as the daemon's `SwarmManager` treats them.
 extension SwarmWorld {
-    /// How long a request waits for a leader, and the pause before it is proposed again.
-    private static let timeout: UInt64 = 2_000
+    /// The pause before a request is proposed again.
     private static let pause: UInt64 = 20
 
-    /// Proposes commands again and again, until there is an answer or two seconds are over.
+    /// Proposes commands again and again, until there is an answer or `LeaderWait` ends.
     func ask(_ commands: [Command], _ origin: SwarmManager.Origin, _ manager: SwarmManager) {
         logs.requestCount += 1
         logs.requests[logs.requestCount] = SwarmRequest(
@@ -64,7 +63,7 @@ extension SwarmWorld {
 
     private func answer(_ number: Int, _ results: CommandResults?) {
         guard let request = logs.requests[number] else { return }
-        if results == nil, now < request.began.advanced(milliseconds: Self.timeout) {
+        if results == nil, goesOn(request) {
             return schedule(.attempt(number), at: now.advanced(milliseconds: Self.pause))
         }
         logs.requests[number] = nil
@@ -79,6 +78,15 @@ extension SwarmWorld {
             end(id, isDone ? .success(.done) : .failure(NodeFault(.failed, "not applied")), place)
         case .transfer(let then): later(1) { _ in then(results) }
         case .user, .leader: break
+        }
+    }
+
+    private func goesOn(_ request: SwarmRequest) -> Bool {
+        let (manager, member) = (request.manager, request.manager.member)
+        let wait = LeaderWait(milliseconds: LeaderWait.changeMilliseconds, at: request.began)
+        return wait.goesOn(at: now, among: member?.raft.membership ?? RaftMembership()) { id in
+            manager.machine?.disk.isFull != true
+                && managers.contains { $0.isUp && $0.member?.id == id && reaches(manager, $0) }
         }
     }
 

@@ -19,6 +19,8 @@ final class SwarmWorld {
     private static let recoverySeconds = 900
 
     let plan: SwarmPlan
+    /// Nil on a local network with fast disks.
+    let conditions: Conditions?
     /// The first broken promise.
     private(set) var violation: String?
     /// How often things happened.
@@ -52,6 +54,10 @@ final class SwarmWorld {
     struct Links {
         var open: [Dispatch.LinkID: SwarmLink] = [:]
         var count = 0
+        /// When the last message from one manager to another arrives, by `from * nodes + to`.
+        var arrivals: [Int: Moment] = [:]
+        /// The attempts of each machine's session.
+        var attempts: [Int: SwarmAttempts] = [:]
         /// The certificates of managers that connect to others.
         var managers: [Dispatch.LinkID: SwarmCertificate] = [:]
     }
@@ -76,8 +82,10 @@ final class SwarmWorld {
         case request
     }
 
-    init(_ plan: SwarmPlan) {
+    /// `conditions` need several managers.
+    init(_ plan: SwarmPlan, under conditions: Conditions? = nil) {
         self.plan = plan
+        self.conditions = conditions
         ids = IDGenerator(seed: plan.seed)
         generator = SeededGenerator(seed: plan.seed ^ 0x7377_6172_6d21)
         let isAlone = plan.managers == 1
