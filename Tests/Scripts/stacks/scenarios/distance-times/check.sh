@@ -73,7 +73,7 @@ read -r -a many < <(times 50)
 judge "added to docker compose ps, 50 services and 5" "${many[0]}" "${few[0]}" 1.5
 judge "added to waggle doctor, 50 services and 5" "${many[1]}" "${few[1]}" 1.5
 delay 3 0 0
-check "the services are removed" waggle_on 1 project down many
+check "the services are removed" waggle_on 1 project down -p many
 
 # MARK: Answers
 
