@@ -28,6 +28,8 @@ final class DistantGroup {
     private var generator: SeededGenerator
     private var now = Moment.zero
 
+    /// Starts the members.
+    ///
     /// `roundTrip`: in milliseconds, with 20 % jitter. `loss`: of 100 packets, which TCP repeats.
     init(_ count: UInt64, roundTrip: UInt64, loss: UInt32 = 0, seed: UInt64) {
         let ids = (1...count).map { RaftID($0) }
