@@ -4,6 +4,7 @@ declare work
 declare -a daemons
 
 all_ready() { prints '^Ready Ready Ready Ready$' eval "on ${1:-1} node ls --format '{{.Status}}' | xargs"; }
+# shellcheck disable=SC2120
 leader() { on "${1:-1}" node ls --format '{{.Hostname}} {{.ManagerStatus}}' | sed -n 's/^node\(.\) Leader/\1/p' | grep .; }
 tasks() { docker service ps -q g | sort | xargs; }
 # The lines of all logs about nodes that are not ready, and about leaders.
