@@ -73,6 +73,8 @@ package final class View: Sendable {
     let own: OwnNames
     /// Whether it belongs to a container of a swarm.
     package var isOfSwarm: Bool { scopes.service != 0 }
+    /// Whether its clients ask over the loopback of their own namespace, which has no fragments.
+    package var isInContainer: Bool { clients == nil && !isAuthority }
     /// Whether it answers for the zones in its tables alone, as an `AuthoritativeZone` does.
     var isAuthority: Bool { zoneKind == .only || zoneKind == .partial }
 

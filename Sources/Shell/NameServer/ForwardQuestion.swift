@@ -66,13 +66,14 @@ package struct ForwardQuestion: Sendable {
         _ query: borrowing QueryView,
         over transport: Transport,
         route: ForwardRoute,
-        profile: NamePolicy.Profile
+        profile: NamePolicy.Profile,
+        datagramMax: Int = MessageSize.datagramMax
     ) {
         let labels = query.labels
         guard let name = try? DomainName(labels: labels) else {
             preconditionFailure("a question that was read has a well-formed name")
         }
-        head = ForwardedReply.Head(query, over: transport)
+        head = ForwardedReply.Head(query, over: transport, datagramMax: datagramMax)
         (self.name, type, self.profile, self.route) = (name, query.type, profile, route)
         classCode = query.questionClass
         for index in labels.indices where labels[index] &- 65 < 26 {

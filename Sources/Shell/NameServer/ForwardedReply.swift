@@ -12,9 +12,12 @@ package enum ForwardedReply {
         /// Maximum reply size that the client accepts, in bytes.
         let limit: Int
 
-        init(_ query: borrowing QueryView, over transport: Transport) {
+        init(_ query: borrowing QueryView, over transport: Transport, datagramMax: Int) {
             (id, flags, edns) = (query.id, query.flags, query.edns)
-            limit = ForwardedReply.limit(edns, transport)
+            limit =
+                transport == .stream
+                ? MessageSize.streamMax
+                : min(edns?.datagramMax ?? MessageSize.datagramDefault, datagramMax)
         }
     }
 
@@ -29,15 +32,6 @@ package enum ForwardedReply {
         }
 
         package static let fresh = Age(seconds: 0, isStale: false)
-    }
-
-    /// Maximum reply size that a client accepts, in bytes.
-    static func limit(_ edns: EDNS?, _ transport: Transport) -> Int {
-        switch transport {
-        case .stream: MessageSize.streamMax
-        case .datagram:
-            min(edns?.datagramMax ?? MessageSize.datagramDefault, MessageSize.datagramMax)
-        }
     }
 
     package static func bytes(

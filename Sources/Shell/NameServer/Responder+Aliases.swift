@@ -41,7 +41,8 @@ extension Responder {
                 query,
                 over: transport,
                 route: ForwardRoute(group: group),
-                profile: published.view.profile
+                profile: published.view.profile,
+                datagramMax: published.forwardedDatagramMax
             )
             question.chain = chain
             return question

@@ -390,8 +390,8 @@ struct Reply {
     var optBytes: Int { opt ? ReplyWriter.optBytes(error: error, keepalive: keepalive) : 0 }
 }
 
-/// Size of a reply buffer in bytes.
-let datagramBytesMax = 4096
+/// Size of a reply buffer in bytes, and of the largest UDP reply to a container.
+let datagramBytesMax = 8192
 
 extension UInt64 {
     /// Milliseconds in the unit of RFC 7828, tenths of a second.

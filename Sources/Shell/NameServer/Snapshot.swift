@@ -12,6 +12,8 @@ package final class PublishedView: Sendable {
     let replyBits: UInt16
     /// Maximum size of a UDP reply in bytes, even if the client accepts more.
     let datagramMax: Int
+    /// The same for a reply from an upstream.
+    let forwardedDatagramMax: Int
     /// Whether answers have OPT records and negative answers SOA records; false in the docker
     /// profile only.
     let isModern: Bool
@@ -26,8 +28,9 @@ package final class PublishedView: Sendable {
         self.view = view
         self.slot = slot
         isModern = view.profile != .docker
-        // dockerd sends as much as the client accepts; our buffers hold 4096 bytes.
-        datagramMax = isModern ? MessageSize.datagramMax : datagramBytesMax
+        forwardedDatagramMax = view.isInContainer ? datagramBytesMax : MessageSize.datagramMax
+        // dockerd sends as much as the client accepts.
+        datagramMax = max(forwardedDatagramMax, isModern ? 0 : dockerListenerBytesMax)
         var bits: HeaderFlags = [.response]
         if isModern { bits.insert(.authoritative) }
         if !view.isInternal || !isModern { bits.insert(.recursionAvailable) }
@@ -124,3 +127,6 @@ final class SnapshotBoard: Sendable {
         return free
     }
 }
+
+/// The largest local UDP reply of a listener with Docker's profile, in bytes.
+private let dockerListenerBytesMax = 4096

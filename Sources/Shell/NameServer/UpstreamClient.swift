@@ -135,9 +135,12 @@ struct UpstreamClient: ~Copyable {
         counters.sandboxes.add(.cached, 1, slot: published.slot)
         counters.add(found.isFailure ? .cacheFailures : found.isStale ? .cacheStale : .cacheHits)
         counters.addGiven(reply.code, slot: published.slot)
-        let (head, question) = (
-            ForwardedReply.Head(query, over: transport), MessageSize.header..<query.questionEnd
+        let head = ForwardedReply.Head(
+            query,
+            over: transport,
+            datagramMax: published.forwardedDatagramMax
         )
+        let question = MessageSize.header..<query.questionEnd
         ForwardedReply.write(reply, age, head, questionBytes: question.count, into: &out) {
             $0.append(query.bytes, question)
         }

@@ -299,7 +299,8 @@ struct Worker: ~Copyable {
                     query,
                     over: .datagram,
                     route: route,
-                    profile: published.view.profile
+                    profile: published.view.profile,
+                    datagramMax: published.forwardedDatagramMax
                 )
                 forwards.append((item, question))
                 return .forwarded
