@@ -5,38 +5,63 @@ import Synchronization
 
 /// A socket for one attempt, passed from the thread that opens it to the worker that uses it.
 final class SocketOpening: Sendable {
+    /// Random source ports to try before the kernel chooses one.
+    private static let portTriesMax = 4
+
     let attempt: Forwarder.Attempt
-    let port: UInt16
     private let inbox: WorkerInbox
     private let opened = Mutex<Descriptor?>(nil)
+    /// The socket's port, or why there is no socket; nil if the namespace no longer exists.
+    let outcome = Mutex<Result<UInt16, SystemError>?>(nil)
 
-    init(_ attempt: Forwarder.Attempt, port: UInt16, for inbox: WorkerInbox) {
+    init(_ attempt: Forwarder.Attempt, for inbox: WorkerInbox) {
         self.attempt = attempt
-        self.port = port
         self.inbox = inbox
     }
 
-    /// Opens a socket to the attempt's upstream in the calling thread's namespace.
+    /// Opens a socket to the attempt's upstream in the calling thread's namespace, and sets `port` to its own.
+    ///
+    /// Among a thousand open attempts, a random port is in use about once in sixty tries.
     static func socket(
         _ attempt: Forwarder.Attempt,
-        port: UInt16
+        port: inout UInt16,
+        random: () -> UInt16
     ) throws(SystemError) -> Descriptor {
         let upstream = attempt.upstream
-        return switch attempt.transport {
-        case .datagram:
-            try Sockets.datagram(
-                connectedTo: upstream.address,
-                scope: upstream.scope,
-                fromPort: port
-            )
-        case .stream:
-            try Sockets.stream(connectedTo: upstream.address, scope: upstream.scope)
+        port = random()
+        if attempt.transport == .stream {
+            return try Sockets.stream(connectedTo: upstream.address, scope: upstream.scope)
         }
+        for _ in 0..<portTriesMax {
+            do throws(SystemError) {
+                return try Sockets.datagram(
+                    connectedTo: upstream.address,
+                    scope: upstream.scope,
+                    fromPort: port
+                )
+            } catch  where error.isAddressInUse {
+                port = random()
+            }
+        }
+        let socket = try Sockets.datagram(
+            connectedTo: upstream.address,
+            scope: upstream.scope,
+            fromPort: 0
+        )
+        port = try Sockets.localEndpoint(of: socket.raw).port
+        return socket
     }
 
-    /// Opens the socket and passes it to the worker, or nil on failure.
-    func carryOut() {
-        opened.withLock { $0 = try? Self.socket(attempt, port: port) }
+    /// Opens the socket and passes it to the worker.
+    func carryOut(random: () -> UInt16) {
+        do throws(SystemError) {
+            var port: UInt16 = 0
+            var socket: Descriptor? = try Self.socket(attempt, port: &port, random: random)
+            opened.withLock { $0 = socket.take() }
+            outcome.withLock { [port] in $0 = .success(port) }
+        } catch {
+            outcome.withLock { $0 = .failure(error) }
+        }
         inbox.post(.opened(self))
     }
 
@@ -105,6 +130,7 @@ final class SocketOpener: Sendable {
             (try? poller.add(signal.raw, token: 0, for: .read)) != nil
         else { return }
         var events: [Poller.Event] = []
+        var random = RandomPool()
         while true {
             guard (try? poller.wait(milliseconds: -1, into: &events)) != nil else { return }
             signal.clear()
@@ -115,7 +141,7 @@ final class SocketOpener: Sendable {
             for job in jobs {
                 let socket = state.withLock { $0.sandboxes[job.slot] }
                 if let socket, Self.enter(socket) {
-                    job.opening.carryOut()
+                    job.opening.carryOut { random.port() }
                 } else {
                     job.opening.giveUp()
                 }

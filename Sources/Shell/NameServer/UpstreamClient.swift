@@ -2,6 +2,7 @@ import Base
 import DNSWire
 import LinuxSystem
 import Names
+import Synchronization
 
 /// Executes the decisions of the `Forwarder`.
 ///
@@ -298,8 +299,11 @@ struct UpstreamClient: ~Copyable {
         let number = opening.attempt.number
         // Another upstream may have answered meanwhile.
         guard forwarder.isWaiting(for: number) else { return }
-        if let descriptor = opening.take() {
-            start(opening.attempt, descriptor, port: opening.port, poller, at: now)
+        let outcome = opening.outcome.withLock { $0 }
+        if case .success(let port) = outcome, let descriptor = opening.take() {
+            start(opening.attempt, descriptor, port: port, poller, at: now)
+        } else if case .failure(let error) = outcome {
+            fail(opening.attempt, error, at: now)
         } else {
             counters.add(.upstreamUnreachable)
             forwarder.handle(.unreachable(attempt: number), at: now)
@@ -362,24 +366,14 @@ struct UpstreamClient: ~Copyable {
         counters.add(attempt.transport == .stream ? .upstreamStreams : .upstreamDatagrams)
         if case .sandbox = attempt.upstream.source {
             opener.open(
-                SocketOpening(attempt, port: sockets.random.port(), for: inbox),
+                SocketOpening(attempt, for: inbox),
                 slot: attempt.question.sandbox
             )
             return
         }
         do throws(SystemError) {
-            for _ in 0..<portTriesMax {
-                let port = sockets.random.port()
-                do throws(SystemError) {
-                    let socket = try SocketOpening.socket(attempt, port: port)
-                    start(attempt, socket, port: port, poller, at: now)
-                    return
-                } catch  where error.isAddressInUse {
-                    // The port is in use; try another random one.
-                }
-            }
-            let socket = try SocketOpening.socket(attempt, port: 0)
-            let port = try Sockets.localEndpoint(of: socket.raw).port
+            var port: UInt16 = 0
+            let socket = try SocketOpening.socket(attempt, port: &port) { sockets.random.port() }
             start(attempt, socket, port: port, poller, at: now)
         } catch {
             fail(attempt, error, at: now)
@@ -423,5 +417,3 @@ struct UpstreamClient: ~Copyable {
 
 /// Maximum datagrams read from one upstream's socket per turn.
 private let repliesPerTurnMax = 8
-/// Random source ports to try before the kernel chooses one.
-private let portTriesMax = 4
