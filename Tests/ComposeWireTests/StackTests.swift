@@ -156,6 +156,23 @@ final class StackTests {
         )
     }
 
+    @Test("a network with IPv6 gets one note, and keeps its IPv4 subnet")
+    func ipv6() throws {
+        try add("web", #""healthcheck": {"test": ["CMD", "true"]}"#)
+        let pools: JSONValue = [
+            ["subnet": "fd00:1::/64", "gateway": "fd00:1::1"], ["subnet": "10.7.0.0/24"],
+        ]
+        project["networks"] = [
+            "default": ["name": "shop_default", "enable_ipv6": true, "ipam": ["config": pools]]
+        ]
+        #expect(stops.isEmpty)
+        #expect(stack.remarks.count { $0.text.contains("overlay.outboundIPv6") } == 1)
+        #expect(stack.text().contains("10.7.0.0/24") && !stack.text().contains("fd00"))
+        project["networks"]?["default"]?["enable_ipv4"] = false
+        try add("web", #""networks": {"default": {"ipv6_address": "fd00:1::5"}}"#)
+        #expect(stops.count == 2)
+    }
+
     @Test("all refusals come at once")
     func refusals() throws {
         try add(

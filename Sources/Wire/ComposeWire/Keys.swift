@@ -6,7 +6,7 @@ final class Keys {
     private static let advice = [
         "ipv4_address": "remove it, and reach the service by its name",
         "ipv6_address": "remove it, and reach the service by its name",
-        "enable_ipv6": "remove it, since overlay networks have only IPv4",
+        "enable_ipv4": "remove it, since containers on overlay networks reach each other by IPv4",
         "volumes_from": "list the volumes themselves",
         "external_links": "put both on one external overlay network",
         "group_add": "name the group in user: \"USER:GROUP\"",

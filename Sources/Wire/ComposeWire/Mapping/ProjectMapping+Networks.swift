@@ -48,7 +48,7 @@ extension ProjectMapping {
         var network = keys.copy("internal", "labels")
         network["driver"] = "overlay"
         keys.accept("enable_ipv4", as: true)
-        keys.accept("enable_ipv6", as: false)
+        var ipv6Key = keys["enable_ipv6"].isSet ? "enable_ipv6" : nil
         keys.drop(
             "attachable",
             because:
@@ -60,7 +60,7 @@ extension ProjectMapping {
             let (options, prefix) = (keys.object("driver_opts"), "com.docker.network.")
             options.accept(prefix + "bridge.enable_icc", as: "true")
             options.accept(prefix + "bridge.enable_ip_masquerade", as: "true")
-            options.accept(prefix + "enable_ipv6", as: "false")
+            if options[prefix + "enable_ipv6"] == "true" { ipv6Key = ipv6Key ?? "driver_opts" }
             options.drop(
                 prefix + "bridge.name",
                 because: "an overlay network has no interface on the host"
@@ -78,15 +78,24 @@ extension ProjectMapping {
         let ipam = keys.object("ipam")
         ipam.accept("driver", as: "default")
         for pool in ipam.list("config") {
+            if pool["subnet"].text.contains(":") {
+                pool.skip("gateway", "ip_range", "aux_addresses")
+                ipv6Key = ipv6Key ?? "ipam"
+                continue
+            }
             pool.drop(
                 "gateway",
                 "ip_range",
                 because: "the swarm chooses the addresses within the subnet"
             )
-            if pool["subnet"].text.contains(":") {
-                pool.tell(.refusal, "subnet", "overlay networks have only IPv4; remove it")
-            }
             network.add(pool.copy("subnet"), to: ["ipam", "config"])
+        }
+        if let ipv6Key {
+            keys.tell(
+                .note,
+                ipv6Key,
+                "containers reach each other by IPv4; overlay.outboundIPv6 in waggle.json gives them a way out by IPv6"
+            )
         }
         return network
     }
