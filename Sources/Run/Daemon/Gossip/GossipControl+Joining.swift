@@ -17,6 +17,12 @@ extension GossipControl {
         let before = service?.node.endpoint
         var peers: [[SocketEndpoint]] = []
         for seed in seeds { peers.append(try await Self.resolve(seed)) }
+        if let settings = try await loop.perform({ $0.configuration.gossip }), !settings.isExplicit
+        {
+            for (seed, addresses) in zip(seeds, peers) {
+                try Self.refuseLoopback(seed, addresses, ownPort: settings.bind.port)
+            }
+        }
         try await inTurn { [peers] in
             if $0.isOutside { try await $0.store(seeds, at: peers.flatMap(\.self)) }
         }
@@ -139,6 +145,26 @@ extension GossipControl {
         do { try write() } catch {
             throw DockerFault(503, "state directory: \(error); free space there and try again")
         }
+    }
+
+    /// Debian and Ubuntu give a machine's own name the address 127.0.1.1.
+    private static func refuseLoopback(
+        _ seed: SeedAddress,
+        _ addresses: [SocketEndpoint],
+        ownPort: UInt16
+    ) throws(DockerFault) {
+        guard case .host(let name, ownPort) = seed, addresses.allSatisfy(\.address.isLoopback)
+        else { return }
+        let own = OwnAddress.outer(
+            (try? NetworkInterfaces.addresses()) ?? [],
+            first: OwnAddress.find(isV4Only: true, seeds: [])
+        )
+        let list = own.prefix(5).map { "\($0)" }.joined(separator: ", ")
+        throw DockerFault(
+            400,
+            "\(name) is \(addresses[0].address) here, a loopback address that other machines cannot reach; specify an address"
+                + (own.isEmpty ? "" : ", such as this machine's own: \(list)")
+        )
     }
 
     /// A seed's addresses, IPv4 first; a name that does not resolve now is probably mistyped.
