@@ -30,7 +30,9 @@ enum ZoneFiles {
                 text = try bytes(file.path)
             } catch {
                 throw StartupError(
-                    "dns.zoneFiles: \(error); specify readable files",
+                    error.isTooLarge
+                        ? "dns.zoneFiles: \(file.path) has more than \(ZoneText.fileBytesMax >> 20) MiB; serve so large a zone with another server, and name that in dns.domains"
+                        : "dns.zoneFiles: \(error); specify readable files",
                     isConfiguration: true
                 )
             }

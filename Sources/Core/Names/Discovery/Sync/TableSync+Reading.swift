@@ -110,8 +110,8 @@ extension TableSync {
         case .tooMany:
             faults.refused.insert(
                 Complaint(
-                    "network \(change.network): this node has more endpoints than it can announce",
-                    fix: "they do not know all of them"
+                    "network \(change.network): this node has more endpoints than it can announce, so other nodes lack some",
+                    fix: "remove some, or add them on another node or network"
                 )
             )
         }
