@@ -291,7 +291,7 @@ struct SwarmGossipTests {
             try await two.add("db", at: 3)
             #expect(try await one.sees(["db"]))
             let service = try #require(one.gossip.service)
-            for route in [GossipRoute.leave(isDraining: false), .addKey(""), .useKey("1")] {
+            for route in [GossipRoute.leave, .addKey(""), .useKey("1")] {
                 #expect(await service.answer(route, index: 0).status == 409)
             }
             await one.gossip.leave()

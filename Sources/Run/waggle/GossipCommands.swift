@@ -100,12 +100,12 @@ struct LeaveCommand: AsyncParsableCommand {
             "This node then resolves only its own names until it joins again."
     )
 
-    @Flag(help: "Drain this node's endpoints first.") var drain = false
+    /// Leaving takes the endpoints out of answers anyway.
+    @Flag(help: .hidden) var drain = false
     @OptionGroup var socket: SocketOption
 
     func run() async throws {
-        let body: JSONValue = ["drain": .bool(drain)]
-        _ = try await socket.daemon(for: "leave").send("POST", ["leave"], body: body.bytes)
+        _ = try await socket.daemon(for: "leave").send("POST", ["leave"])
     }
 }
 

@@ -7,7 +7,7 @@ package enum GossipRoute: Sendable, Hashable {
     case members(isAll: Bool, watch: UInt64?)
     case forget(String)
     case join([SeedAddress])
-    case leave(isDraining: Bool)
+    case leave
     case keys
     /// The key in base64, which the key store parses, so that no error can reveal it.
     case addKey(String)
@@ -36,12 +36,11 @@ package enum GossipRoute: Sendable, Hashable {
         return list
     }
 
-    /// Reads the body of `POST leave`.
-    package static func isDraining(_ body: JSONValue) throws(FieldError) -> Bool {
+    /// Checks the body of `POST leave`; leaving takes the endpoints out of answers with or without `drain`.
+    package static func checkLeave(_ body: JSONValue) throws(FieldError) {
         var reader = try ObjectReader(body)
-        let isDraining = try reader.bool("drain") ?? false
+        _ = try reader.bool("drain")
         try reader.finish()
-        return isDraining
     }
 
     /// Reads the body of `POST keys`.

@@ -99,13 +99,8 @@ package enum WaggleRoute: Sendable, Hashable {
             )
         case ("leave", "POST"):
             let body = request.body.isEmpty ? [:] : try body(request)
-            return .gossip(
-                .leave(
-                    isDraining: try checked { () throws(FieldError) in
-                        try GossipRoute.isDraining(body)
-                    }
-                )
-            )
+            try checked { () throws(FieldError) in try GossipRoute.checkLeave(body) }
+            return .gossip(.leave)
         case ("audit", "POST"):
             _ = try Parameters(request, [], watchable: false)
             return .audit

@@ -65,11 +65,8 @@ struct LocalAPI: Sendable {
                 index: try await loop.perform { $0.waiters.index }
             )
         }
-        if case .leave(let isDraining) = route {
+        if case .leave = route {
             if await !gossip.isOutside, let refusal = route.refusalInSwarm { return refusal }
-            if isDraining, let failure = try await loop.perform({ $0.drainAll() }) {
-                return failure
-            }
             try await gossip.leaveCluster()
             return .done
         }
