@@ -23,6 +23,8 @@ package struct NodeName: Hashable, Comparable, Sendable, CustomStringConvertible
 
     package var description: String { String(decoding: bytes, as: UTF8.self) }
 
+    package func hash(into hasher: inout Hasher) { hasher.combine(wordsOf: bytes) }
+
     package static func < (left: NodeName, right: NodeName) -> Bool {
         left.bytes.lexicographicallyPrecedes(right.bytes)
     }

@@ -55,6 +55,14 @@ struct EntryTable: Sendable {
         var slots: [Int] = []
         var live = 0
         var lastStored = Moment.zero
+
+        /// Returns the slot's index on the shelf.
+        mutating func add(_ slot: Int, for entry: borrowing TableEntry) -> Int {
+            slots.append(slot)
+            lastStored = entry.since
+            if !entry.isDeleted { live += 1 }
+            return slots.count - 1
+        }
     }
 
     private struct Slot: Sendable {
@@ -99,15 +107,32 @@ struct EntryTable: Sendable {
 
     mutating func store(_ entry: TableEntry) {
         remove(entry.entry)
+        insert(entry)
+    }
+
+    /// Stores an entry if its key is new and the limits allow it; returns whether it did.
+    mutating func storeIfNew(_ entry: TableEntry, entriesMax: Int, ownerEntriesMax: Int) -> Bool {
+        guard count < entriesMax, count(of: entry.owner) < ownerEntriesMax,
+            !byKey.keys.contains(entry.entry)
+        else { return false }
+        insert(entry)
+        return true
+    }
+
+    private mutating func insert(_ entry: TableEntry) {
         let hash = entry.hash
         let index = free.popLast() ?? slots.count
-        let place = shelves[entry.owner, default: Shelf()].slots.count
-        let slot = Slot(entry: entry, hash: hash, place: place)
+        let slot = Slot(
+            entry: entry,
+            hash: hash,
+            place: shelves[entry.owner, default: Shelf()].add(index, for: entry)
+        )
         if index == slots.count { slots.append(slot) } else { slots[index] = slot }
         byKey[entry.entry] = index
-        shelves[entry.owner, default: Shelf()].slots.append(index)
-        shelves[entry.owner]?.lastStored = entry.since
-        if !entry.isDeleted { add(hash, of: entry.owner, sign: 1) }
+        if !entry.isDeleted {
+            liveCount += 1
+            root &+= hash
+        }
         if entry.until != nil { counted.append(index) }
     }
 
@@ -118,8 +143,12 @@ struct EntryTable: Sendable {
         }
         free.append(index)
         let owner = slot.entry.owner
-        if !slot.entry.isDeleted { add(slot.hash, of: owner, sign: -1) }
         guard var shelf = shelves.removeValue(forKey: owner) else { return slot.entry }
+        if !slot.entry.isDeleted {
+            liveCount -= 1
+            root &-= slot.hash
+            shelf.live -= 1
+        }
         let last = shelf.slots.removeLast()
         if last != index {
             shelf.slots[slot.place] = last
@@ -127,12 +156,6 @@ struct EntryTable: Sendable {
         }
         if !shelf.slots.isEmpty { shelves[owner] = shelf }
         return slot.entry
-    }
-
-    private mutating func add(_ hash: UInt64, of owner: NodeName, sign: Int) {
-        liveCount += sign
-        root = sign > 0 ? root &+ hash : root &- hash
-        if sign > 0 { shelves[owner]?.live += 1 } else { shelves[owner]?.live -= 1 }
     }
 
     /// Hides the entries of `owner` until a moment, or shows them again; returns their previous

@@ -10,40 +10,37 @@ extension NetworkDB {
 
     /// Broadcasts an own entry.
     mutating func queueBroadcast(_ event: TableEvent, at now: Moment) {
-        guard let network = networks[event.network], !network.isLeaving else { return }
+        // A copy of the network that lived on would make each append copy an array.
+        let facts = networks[event.network].map {
+            ($0.isLeaving, $0.legacyCount > 0, $0.participants.isEmpty)
+        }
+        guard case (false, let hasLegacy, let isAlone)? = facts else { return }
         let broadcast = codec.broadcast(.table(event))
         let isImmediate = rules.extensions.contains(.immediate)
         if rules.extensions.contains(.catchUp) {
-            note(recent: broadcast, in: event.network, at: now)
+            let (horizon, countMax) = (rules.recent, rules.recentMax)
+            networks[event.network]?.note(
+                recent: broadcast,
+                horizon: horizon,
+                countMax: countMax,
+                at: now
+            )
         }
-        if !isImmediate || network.legacyCount > 0 {
+        if !isImmediate || hasLegacy {
             networks[event.network]?.own.enqueue(
                 broadcast.bytes,
                 saying: broadcast,
                 about: event.entry
             )
+            boundQueues(of: event.network)
             scheduleGossip(at: now)
         }
-        if isImmediate, !network.participants.isEmpty {
+        if isImmediate, !isAlone {
             networks[event.network]?.fresh.append(
                 AttachedNetwork.Fresh(broadcast: broadcast, source: nil, isOwn: true)
             )
             scheduleFlush(at: now)
         }
-        boundQueues(of: event.network)
-    }
-
-    private mutating func note(
-        recent broadcast: TableBroadcast,
-        in network: NetworkID,
-        at now: Moment
-    ) {
-        let horizon = rules.recent
-        networks[network]?.recent.removeAll { now.milliseconds(since: $0.at) > horizon }
-        if networks[network]?.recent.count ?? 0 >= rules.recentMax {
-            networks[network]?.recent.removeFirst()
-        }
-        networks[network]?.recent.append((now, broadcast))
     }
 
     /// Passes on an event that was new to this node.
@@ -147,12 +144,28 @@ extension NetworkDB {
                 continue
             }
             let bytes = fresh.reduce(0) { $0 + $1.broadcast.bytes.count }
-            if bytes > rules.streamFrom {
+            if isDirect(fresh, bytes, of: id) {
+                push(fresh.map(\.broadcast), to: participants, of: id, at: now)
+                budget -= bytes * participants.count
+            } else if bytes > rules.streamFrom {
                 sendOverStreams(fresh, bytes, to: participants, of: id, at: now)
             } else {
                 send(fresh, to: participants, of: id, at: now)
             }
         }
+    }
+
+    /// Whether this node sends many events of its own to all participants itself.
+    ///
+    /// Each then gets them once. When nodes pass events on, each gets and sends them many times.
+    private func isDirect(_ fresh: [AttachedNetwork.Fresh], _ bytes: Int, of id: NetworkID) -> Bool
+    {
+        guard bytes > rules.directFrom, let network = networks[id], network.legacyCount == 0 else {
+            return false
+        }
+        let count = network.participants.count
+        return count <= rules.directMax && bytes * count <= budget + 4 * rules.budgetDepth
+            && fresh.allSatisfy(\.isOwn)
     }
 
     private mutating func send(
@@ -226,12 +239,9 @@ extension NetworkDB {
         if sent.isEmpty { return }
         let isOwn = sent.allSatisfy(\.isOwn)
         let targets = readers(participants, of: network, bytes: bytes, isOwn: isOwn)
-        let broadcasts = sent.map(\.broadcast)
-        for target in targets {
-            push(broadcasts, to: target, of: network, reach: targets.count, at: now)
-            // The debt is limited to some seconds; digests repair what is dropped meanwhile.
-            budget = max(budget - bytes, -4 * rules.budgetDepth)
-        }
+        push(sent.map(\.broadcast), to: targets, of: network, at: now)
+        // The debt is limited to some seconds; digests repair what is dropped meanwhile.
+        budget = max(budget - bytes * targets.count, -4 * rules.budgetDepth)
     }
 
     /// The nodes that get many events over streams: all participants if they are few, otherwise
@@ -258,34 +268,35 @@ extension NetworkDB {
         return fast + (left < legacy.count ? draw(max(0, left), from: legacy, nil) : legacy)
     }
 
-    /// Sends one node entries of a network: in datagrams if a few are enough, otherwise over
-    /// streams.
+    /// Sends nodes entries of a network: in datagrams if a few are enough, otherwise over streams.
     mutating func push(
         _ broadcasts: [TableBroadcast],
-        to node: NodeName,
+        to targets: [NodeName],
         of network: NetworkID,
-        reach: Int = 1,
         at now: Moment
     ) {
-        guard let peer = nodes[node]?.address, !broadcasts.isEmpty else { return }
+        let peers = targets.compactMap { nodes[$0]?.address }
+        guard !peers.isEmpty, !broadcasts.isEmpty else { return }
         let head = prerequisites(of: broadcasts, at: now)
-        let bytes = (head + broadcasts).reduce(0) { $0 + $1.bytes.count }
-        counts.pushes += 1
-        counts.pushedBytes += bytes
+        let all = head.isEmpty ? broadcasts : head + broadcasts
+        let bytes = all.reduce(0) { $0 + $1.bytes.count }
+        counts.pushes += peers.count
+        counts.pushedBytes += bytes * peers.count
         if bytes <= 2 * rules.datagramBytes {
-            publish(head + broadcasts, to: peer)
+            for peer in peers { publish(all, to: peer) }
             return
         }
-        for part in parts(of: head + broadcasts) {
+        for part in bytes + 8 * all.count <= rules.streamBytes ? [all] : parts(of: all) {
             let sync = BulkSync(
                 time: tableClock.tick(),
                 isUnsolicited: false,
                 node: own,
                 networks: [network],
                 broadcasts: part,
-                reach: UInt32(reach)
+                reach: UInt32(targets.count)
             )
-            put(.stream(codec.message(.bulkSync(sync)), to: peer))
+            let message = codec.message(.bulkSync(sync))
+            for peer in peers { put(.stream(message, to: peer)) }
         }
     }
 
@@ -311,9 +322,13 @@ extension NetworkDB {
         guard rules.extensions.contains(.prerequisites) else { return [] }
         var head: [TableBroadcast] = []
         var seen: [NetworkEvent] = []
+        var last: (owner: NodeName, network: NetworkID)?
         for broadcast in broadcasts {
             guard case .table(let event) = broadcast.content,
-                let attached = attachment(of: event.owner, to: event.network),
+                last?.owner != event.owner || last?.network != event.network
+            else { continue }
+            last = (event.owner, event.network)
+            guard let attached = attachment(of: event.owner, to: event.network),
                 now.milliseconds(since: attached.since) <= rules.recent
             else { continue }
             let alive = NetworkEvent(.join, event.owner, event.network, at: attached.time)
@@ -392,5 +407,20 @@ extension NetworkDB {
         let relayed = network.relayed.offer(bytesMax: left, overhead: 4)
         _ = networks[id]?.relayed.charge(relayed, transmitsMax: transmits)
         return (own + relayed).compactMap(\.message)
+    }
+}
+
+extension AttachedNetwork {
+    /// Keeps an own event for nodes that join soon; `horizon` is in milliseconds.
+    fileprivate mutating func note(
+        recent broadcast: TableBroadcast,
+        horizon: UInt64,
+        countMax: Int,
+        at now: Moment
+    ) {
+        while !recent.isEmpty,
+            recent.count >= countMax || now.milliseconds(since: recent[0].at) > horizon
+        { recent.removeFirst() }
+        recent.append((now, broadcast))
     }
 }

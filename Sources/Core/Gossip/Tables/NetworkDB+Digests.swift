@@ -178,7 +178,7 @@ extension NetworkDB {
                 ranges.append(TableDigest.Ranges(owner, sums: entries.ranges(of: owner)))
             }
         }
-        push(given, to: node, of: id, at: now)
+        push(given, to: [node], of: id, at: now)
         if !questions.isEmpty {
             publish(.owners(questions, isWhole: false), of: id, wantsAnswer: false, to: node)
         }
@@ -206,7 +206,7 @@ extension NetworkDB {
             }
             answer.append(TableDigest.Ranges(their.node, sums: mine))
         }
-        push(given, to: node, of: id, at: now)
+        push(given, to: [node], of: id, at: now)
         if wantsAnswer, !answer.isEmpty {
             publish(.ranges(answer), of: id, wantsAnswer: false, to: node)
         }

@@ -291,9 +291,7 @@ extension NetworkDB {
         let path: Path = sync.isUnsolicited || isAwaited ? .sync : .push
         let participants = sync.networks.first.flatMap { networks[$0]?.participants.count } ?? 0
         let hasReachedAll = sync.reach > 0 && Int(sync.reach) >= participants
-        for broadcast in sync.broadcasts {
-            receive(broadcast, path, from: sync.node, passesOn: !hasReachedAll, at: now)
-        }
+        receive(broadcastsOf: sync, path, passesOn: !hasReachedAll, at: now)
         if sync.isUnsolicited {
             reply(to: sync, at: now)
             return

@@ -82,6 +82,9 @@ extension NetworkDB {
         package var streamFanout = 4
         /// Up to this many participants get a stream from the writer itself.
         package var streamAllMax = 8
+        /// Above this many bytes, so do up to `directMax` participants, if the budget allows it.
+        package var directFrom = 8 << 10
+        package var directMax = 64
         /// The most bytes of one stream.
         package var streamBytes = 4 << 20
 

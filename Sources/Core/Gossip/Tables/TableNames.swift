@@ -17,6 +17,8 @@ package struct NetworkID: Hashable, Comparable, Sendable, CustomStringConvertibl
 
     package var description: String { String(decoding: bytes, as: UTF8.self) }
 
+    package func hash(into hasher: inout Hasher) { hasher.combine(wordsOf: bytes) }
+
     package static func < (left: NetworkID, right: NetworkID) -> Bool {
         left.bytes.lexicographicallyPrecedes(right.bytes)
     }
@@ -65,6 +67,11 @@ package struct EntryKey: Hashable, Comparable, Sendable, CustomStringConvertible
     }
 
     package var description: String { "\(table)/\(String(decoding: key, as: UTF8.self))" }
+
+    package func hash(into hasher: inout Hasher) {
+        hasher.combine(wordsOf: table.bytes)
+        hasher.combine(wordsOf: key)
+    }
 
     package static func < (left: EntryKey, right: EntryKey) -> Bool {
         left.table != right.table

@@ -17,12 +17,16 @@ extension TableBroadcast {
 
 extension TableBroadcast.Content {
     /// Throws: `TableFault.type` when the message is not a broadcast.
-    init(_ envelope: TableEnvelope, _ bytes: Span<UInt8>) throws(TableFault) {
+    init(
+        _ envelope: TableEnvelope,
+        _ bytes: Span<UInt8>,
+        _ names: inout RepeatedNames
+    ) throws(TableFault) {
         let reader = ProtobufReader(bytes, in: envelope.content)
         switch envelope.type {
         case .nodeEvent: self = .node(try NodeEvent(reader))
         case .networkEvent: self = .network(try NetworkEvent(reader))
-        case .tableEvent: self = .table(try TableEvent(reader))
+        case .tableEvent: self = .table(try TableEvent(reader, &names))
         case .pushPull, .bulkSync, .compound: throw .type(UInt64(envelope.type.rawValue))
         }
     }
@@ -79,8 +83,33 @@ extension NetworkEvent {
     }
 }
 
+/// The names of the last entry in a message; the next ones mostly have the same, and share their memory.
+struct RepeatedNames {
+    var owner: [UInt8] = []
+    var network: [UInt8] = []
+    var table = TableName.endpoints.bytes
+}
+
+extension Span where Element == UInt8 {
+    /// Reads a name, unless it equals the last one.
+    fileprivate func name(
+        _ field: ProtobufField,
+        bytesMax: Int,
+        allowsSlash: Bool = false,
+        last: inout [UInt8]
+    ) throws(TableFault) -> [UInt8] {
+        let range = try field.range()
+        var isSame = !range.isEmpty && range.count == last.count
+        for index in last.indices where isSame {
+            isSame = self[range.lowerBound + index] == last[index]
+        }
+        if !isSame { last = try name(field, bytesMax: bytesMax, allowsSlash: allowsSlash) }
+        return last
+    }
+}
+
 extension TableEvent {
-    init(_ fields: consuming ProtobufReader) throws(TableFault) {
+    init(_ fields: consuming ProtobufReader, _ names: inout RepeatedNames) throws(TableFault) {
         var kind: Kind?
         var time = LamportTime(0)
         var owner = NodeName(bytes: [])
@@ -93,9 +122,29 @@ extension TableEvent {
             switch field.number {
             case 1: kind = UInt8(exactly: try field.integer()).flatMap { Kind(rawValue: $0) }
             case 2: time = try field.time()
-            case 3: owner = try fields.bytes.node(field)
-            case 4: network = try fields.bytes.network(field)
-            case 5: table = try fields.bytes.name(field, bytesMax: TableName.bytesMax)
+            case 3:
+                owner = NodeName(
+                    bytes: try fields.bytes.name(
+                        field,
+                        bytesMax: NodeName.bytesMax,
+                        allowsSlash: true,
+                        last: &names.owner
+                    )
+                )
+            case 4:
+                network = NetworkID(
+                    bytes: try fields.bytes.name(
+                        field,
+                        bytesMax: NetworkID.bytesMax,
+                        last: &names.network
+                    )
+                )
+            case 5:
+                table = try fields.bytes.name(
+                    field,
+                    bytesMax: TableName.bytesMax,
+                    last: &names.table
+                )
             case 6:
                 key = try fields.bytes.name(
                     field,

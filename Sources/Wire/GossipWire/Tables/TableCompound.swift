@@ -71,6 +71,7 @@ struct TableCollector {
     private(set) var broadcasts: [TableBroadcast] = []
     private(set) var malformed = 0
     private let broadcastsMax: Int
+    private var names = RepeatedNames()
 
     init(bytes: Int) {
         broadcastsMax = TableLimits.broadcastsMax(bytes: bytes)
@@ -132,7 +133,7 @@ struct TableCollector {
             throw .length(claimed: range.count, limit: TableLimits.broadcastBytesMax)
         }
         guard broadcasts.count < broadcastsMax else { throw .count(limit: broadcastsMax) }
-        let content = try TableBroadcast.Content(envelope, bytes)
+        let content = try TableBroadcast.Content(envelope, bytes, &names)
         broadcasts.append(TableBroadcast(content, bytes: bytes.array(range)))
     }
 }

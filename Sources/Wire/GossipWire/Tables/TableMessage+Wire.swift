@@ -24,7 +24,8 @@ package struct TableReading: Hashable, Sendable {
             guard bytes.count <= TableLimits.broadcastBytesMax else {
                 throw .length(claimed: bytes.count, limit: TableLimits.broadcastBytesMax)
             }
-            let content = try TableBroadcast.Content(envelope, bytes)
+            var names = RepeatedNames()
+            let content = try TableBroadcast.Content(envelope, bytes, &names)
             let whole = bytes.array(0..<bytes.count)
             message = .broadcasts([TableBroadcast(content, bytes: whole)])
             malformed = 0
