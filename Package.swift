@@ -237,7 +237,7 @@ let package = Package(
             ["Base", "ClusterWire", "LinuxSystem", "OpenSSL", "Raft", "SwarmCore", deque]
         ),
         shell("Agent", ["Base", "HTTPClient", "JSONWire", "LinuxSystem", "SwarmCore"]),
-        shell("Containers", ["Base", "LinuxSystem", "Names", logging]),
+        shell("Containers", ["Base", "LinuxSystem", "Names", "OpenSSL", logging]),
         shell(
             "HTTPAPI",
             ["Base", "DockerWire", "HTTPClient", "JSONWire", "Names", nioCore, nioPosix, nioHTTP1]

@@ -54,7 +54,7 @@ struct CheckTests {
         let all = try (0..<3).map { try endpoint($0, seconds: 1 + 4 * $0) }
         _ = try registry.apply(.addEndpoints(all), at: .zero)
         for one in all { schedule.follow(one.id, one, at: .zero) }
-        var failures: [String: Int] = [:]
+        var failures = ["0": 1, "1": 1, "2": 1]
         var drained: Set<String> = []
         for _ in 0..<300 {
             let now = schedule.nextWake() ?? .distantFuture
@@ -93,6 +93,18 @@ struct CheckTests {
         }
     }
 
+    @Test("checks that wait long for their turn are reported")
+    func behind() throws {
+        var schedule = CheckSchedule(probesMax: 2)
+        for one in try (0..<12).map({ try endpoint($0) }) {
+            schedule.follow(one.id, one, at: .zero)
+        }
+        for seconds in stride(from: UInt64(0), through: 20, by: 5) {
+            schedule.wake(at: Moment.zero.advanced(milliseconds: seconds * 1000))
+            #expect(schedule.isBehind == (seconds > 10))
+        }
+    }
+
     @Test(
         "with more hanging endpoints than probes at a time, each gets its turn, and removed ones end"
     )
@@ -112,7 +124,7 @@ struct CheckTests {
                 case .result(let id, let result): if result.isFailing { failing.insert(id) }
                 }
             }
-            #expect(running.count == (second == 7 ? 0 : CheckSchedule.probesMax))
+            #expect(running.count == (second == 7 ? 0 : schedule.probesMax))
         }
         #expect(failing.count == all.count)
         #expect(schedule.nextWake() == nil)

@@ -9,6 +9,8 @@ struct DescriptorShares: Hashable, Sendable {
     let clientMax: Int32
     /// Concurrent connections of commands, reserved so that sandboxes can always be removed.
     let commandCount: Int
+    /// Concurrent probes of endpoints' checks, which borrow from the share of sandboxes.
+    var probeCount: Int { max(1, min(Self.probesMax, sandboxCount / 2)) }
 
     init(limit: Int32) {
         let commands = max(min(Self.commandsMin, limit / 8), min(Self.commandsMax, limit / 16))
@@ -25,6 +27,8 @@ struct DescriptorShares: Hashable, Sendable {
     private static let commandsMax: Int32 = 8192
     /// Descriptors reserved for DNS connections and upstreams.
     private static let clientsMax: Int32 = 1024
+    /// Bounds the memory of probes that hang.
+    private static let probesMax = 16_384
     /// Files, listeners and event loops that a daemon has open without a sandbox.
     private static let othersCount: Int32 = 30
 }

@@ -1,27 +1,22 @@
 package import Base
 package import LinuxSystem
 package import Names
+import OpenSSL
 
 /// The connections of running checks, which never block the control thread.
 package struct EndpointProbes {
     /// The poller's tokens from here on belong to probes.
     private static let firstToken: UInt64 = 1 << 42
 
-    private final class Connection {
-        let endpoint: String
-        let socket: Descriptor
-        /// What is still to be sent; nil once the response is awaited.
-        var request: [UInt8]?
-        var response: [UInt8] = []
+    /// Made for the first HTTPS check.
+    private final class SharedTLS {
+        let context: TLSContext
 
-        init(_ endpoint: String, _ socket: consuming Descriptor, request: [UInt8]) {
-            self.endpoint = endpoint
-            self.socket = socket
-            self.request = request
-        }
+        init() throws(LibraryFault) { context = try TLSContext(probing: ()) }
     }
 
-    private var connections: [UInt64: Connection] = [:]
+    private var tls: SharedTLS?
+    private var connections: [UInt64: ProbeConnection] = [:]
     private var tokens: [String: UInt64] = [:]
     private var nextToken = Self.firstToken
     private var buffer = [UInt8](repeating: 0, count: EndpointCheck.responseBytesMax)
@@ -36,12 +31,24 @@ package struct EndpointProbes {
         descriptorMax: Int32,
         _ poller: borrowing Poller
     ) -> ProbeOutcome? {
+        if check.kind == .https, tls == nil {
+            do { tls = try SharedTLS() } catch { return .unknown("\(error)") }
+        }
         do throws(SystemError) {
             let socket = try Sockets.stream(connectedTo: server)
             guard socket.raw <= descriptorMax else { throw .outOfDescriptors("socket") }
             nextToken += 1
             try poller.add(socket.raw, token: nextToken, for: .write)
-            connections[nextToken] = Connection(id, socket, request: check.request(to: server))
+            var session: TLSSession?
+            if check.kind == .https, let tls {
+                session = TLSSession(probing: tls.context, name: check.serverName)
+            }
+            connections[nextToken] = ProbeConnection(
+                id,
+                socket,
+                request: check.request(to: server),
+                session: session
+            )
             tokens[id] = nextToken
             return nil
         } catch {
@@ -57,53 +64,30 @@ package struct EndpointProbes {
         poller.remove(connection.socket.raw)
     }
 
-    /// Takes an event of the poller; returns the outcome if a probe has ended with it.
+    /// Takes an event of the poller; returns the outcome once the probe has one.
+    ///
+    /// `isOpen`: whether the probe reads on, so that the server can finish its response.
     package mutating func take(
         _ token: UInt64,
         _ poller: borrowing Poller
-    ) -> (endpoint: String, outcome: ProbeOutcome)? {
+    ) -> (endpoint: String, outcome: ProbeOutcome, isOpen: Bool)? {
         guard let connection = connections[token] else { return nil }
-        var outcome: ProbeOutcome?
-        do throws(SystemError) {
-            outcome = try advance(connection, token, poller)
-        } catch {
-            outcome = ProbeOutcome(error)
+        let wasWriting = connection.isWriting
+        connection.advance(&buffer)
+        if connection.isOver {
+            cancel(connection.endpoint, poller)
+        } else if connection.isWriting != wasWriting {
+            do throws(SystemError) {
+                try poller.change(
+                    connection.socket.raw,
+                    token: token,
+                    to: wasWriting ? .read : .write
+                )
+            } catch {
+                cancel(connection.endpoint, poller)
+                return (connection.endpoint, ProbeOutcome(error), false)
+            }
         }
-        guard let outcome else { return nil }
-        cancel(connection.endpoint, poller)
-        return (connection.endpoint, outcome)
-    }
-
-    private mutating func advance(
-        _ connection: Connection,
-        _ token: UInt64,
-        _ poller: borrowing Poller
-    ) throws(SystemError) -> ProbeOutcome? {
-        let socket = connection.socket.raw
-        if let request = connection.request {
-            if let error = Sockets.pendingError(of: socket) { throw error }
-            if request.isEmpty { return .passed("connected") }
-            let rest = request.dropFirst(try Sockets.send(socket, request))
-            connection.request = rest.isEmpty ? nil : Array(rest)
-            if rest.isEmpty { try poller.change(socket, token: token, to: .read) }
-            return nil
-        }
-        guard
-            let count = try Sockets.receive(
-                socket,
-                into: &buffer,
-                bytesMax: EndpointCheck.responseBytesMax
-            )
-        else { return nil }
-        if count == 0 { return .failed("closed without an answer") }
-        connection.response += buffer[..<count]
-        return ProbeOutcome(response: connection.response)
-    }
-}
-
-extension ProbeOutcome {
-    fileprivate init(_ error: SystemError) {
-        let text = SystemError.text(of: error.code).lowercased()
-        self = error.isOfPeer ? .failed(text) : .unknown(text)
+        return connection.outcome.map { (connection.endpoint, $0, !connection.isOver) }
     }
 }

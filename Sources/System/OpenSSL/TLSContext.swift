@@ -85,6 +85,16 @@ package struct TLSContext: ~Copyable, @unchecked Sendable {
         self.isProtocolOptional = isProtocolOptional
     }
 
+    /// Creates the settings of a client that only asks whether a server works: TLS 1.2 or later, with any certificate.
+    package init(probing: Void) throws(LibraryFault) {
+        let made = try unsafe CryptoLibrary.checked { unsafe SSL_CTX_new(TLS_client_method()) }
+        unsafe waggle_accept_all(made)
+        _ = unsafe SSL_CTX_ctrl(made, SSL_CTRL_SET_MIN_PROTO_VERSION, Int(TLS1_2_VERSION), nil)
+        unsafe pointer = unsafe made
+        protocolName = ""
+        isProtocolOptional = true
+    }
+
     deinit {
         unsafe SSL_CTX_free(pointer)
     }

@@ -52,6 +52,23 @@ package struct TLSSession: ~Copyable, @unchecked Sendable {
         } catch { fault = error }
     }
 
+    /// Creates the side of a client that accepts any certificate; it asks for the server `name`, if there is one.
+    package init(probing context: borrowing TLSContext, name: String?) {
+        self.init(context)
+        if var text = name.map({ Array($0.utf8CString) }) {
+            _ = unsafe SSL_ctrl(
+                pointer,
+                SSL_CTRL_SET_TLSEXT_HOSTNAME,
+                Int(TLSEXT_NAMETYPE_host_name),
+                &text
+            )
+        }
+        unsafe SSL_set_connect_state(pointer)
+        do throws(TLSFault) {
+            try shakeHands()
+        } catch { fault = error }
+    }
+
     private init(_ context: borrowing TLSContext) {
         guard let made = unsafe SSL_new(context.pointer),
             let incoming = unsafe BIO_new(BIO_s_mem()),

@@ -35,7 +35,7 @@ enum Rooms {
         "Sodium": ["CSodium"],
         "Waiting": ["LinuxSystem"],
         // Shell
-        "Containers": ["LinuxSystem", "Names"],
+        "Containers": ["LinuxSystem", "Names", "OpenSSL"],
         "NameServer": ["LinuxSystem", "DNSWire", "Names"],
         "GossipNode": ["LinuxSystem", "GossipWire", "Gossip", "OpenSSL"],
         "RaftNode": ["Journal", "JournalWire", "LinuxSystem", "OpenSSL", "Raft", "RaftWire"],

@@ -3,11 +3,14 @@ import DequeModule
 
 /// Decides when this node probes its endpoints, and when one counts as failing.
 ///
-/// Two failures in a row mark an endpoint, and one pass clears the mark. The control thread tells
-/// it of changed endpoints and ended probes, and carries out its outputs.
+/// The first probe decides at once, also after a restart. From then on, two failures in a row mark an
+/// endpoint, and one pass clears the mark. The control thread tells it of changed endpoints and ended
+/// probes, and carries out its outputs.
 package struct CheckSchedule: Sendable {
-    /// The most probes at a time; the others wait their turn.
-    package static let probesMax = 512
+    /// The most probes that one `wake` starts, so that commands do not wait long.
+    package static let startsMax = 512
+    /// A probe that waits longer than this for its turn is a problem.
+    private static let lateMilliseconds: UInt64 = 10_000
     private static let timeoutSecondsMax = 5
     private static let failuresToMark = 2
     /// Probes start at multiples of this time, so that many share one wake-up.
@@ -26,11 +29,17 @@ package struct CheckSchedule: Sendable {
         let check: EndpointCheck
         let address: IPAddress
         var result: CheckResult?
-        var failures = 0
+        var failures = CheckSchedule.failuresToMark - 1
         /// When its running probe began.
         var began: Moment?
+        /// Whether its running probe has had its outcome, and only reads on.
+        var isDecided = false
     }
 
+    /// The most probes at a time; the others wait their turn.
+    package let probesMax: Int
+    /// Whether probes start much later than they should, because so many others hang.
+    package private(set) var isBehind = false
     private var subjects: [String: Subject] = [:]
     private var starts = Deadlines<String>()
     private var timeouts = Deadlines<String>()
@@ -38,10 +47,15 @@ package struct CheckSchedule: Sendable {
     private var outputs = Deque<Output>()
 
     /// Begins without endpoints.
-    package init() {}
+    package init(probesMax: Int = startsMax) { self.probesMax = probesMax }
 
     /// The ids of the endpoints that have a check, in ascending order.
     package var ids: [String] { subjects.keys.sorted() }
+
+    /// The same for those that fail it.
+    package var failingIDs: [String] {
+        subjects.filter { $0.value.result?.isFailing == true }.keys.sorted()
+    }
 
     /// Takes an own endpoint that was added or changed; nil for one that was removed.
     package mutating func follow(_ id: String, _ endpoint: Endpoint?, at now: Moment) {
@@ -56,9 +70,18 @@ package struct CheckSchedule: Sendable {
         starts.set(id, at: now)
     }
 
-    /// Takes the outcome of an endpoint's running probe.
+    /// Takes the end of an endpoint's running probe; the outcome counts unless the probe has had one.
     package mutating func finish(_ id: String, _ outcome: ProbeOutcome) {
-        guard let began = stop(id), var subject = subjects[id] else { return }
+        decide(id, outcome)
+        guard let began = stop(id), let check = subjects[id]?.check else { return }
+        let due = began.milliseconds(since: .zero) + UInt64(check.intervalSeconds) * 1000
+        starts.set(id, at: Moment.zero.advanced(milliseconds: due - due % Self.gridMilliseconds))
+    }
+
+    /// Takes the outcome of a probe that reads on until `finish` or its timeout.
+    package mutating func decide(_ id: String, _ outcome: ProbeOutcome) {
+        guard var subject = subjects[id], subject.began != nil, !subject.isDecided else { return }
+        subject.isDecided = true
         let wasFailing = subject.result?.isFailing ?? false
         let result: CheckResult
         switch outcome {
@@ -77,8 +100,6 @@ package struct CheckSchedule: Sendable {
         if result != subject.result { outputs.append(.result(id, result)) }
         subject.result = result
         subjects[id] = subject
-        let due = began.milliseconds(since: .zero) + UInt64(subject.check.intervalSeconds) * 1000
-        starts.set(id, at: Moment.zero.advanced(milliseconds: due - due % Self.gridMilliseconds))
     }
 
     /// Ends the probes that have taken too long, and starts those that are due.
@@ -87,9 +108,10 @@ package struct CheckSchedule: Sendable {
             outputs.append(.cancel(id))
             finish(id, .failed("timed out"))
         }
-        for id in starts.takeDue(at: now, limit: Self.probesMax - runningCount) {
+        for id in starts.takeDue(at: now, limit: min(Self.startsMax, probesMax - runningCount)) {
             guard let subject = subjects[id] else { continue }
             subjects[id]?.began = now
+            subjects[id]?.isDecided = false
             runningCount += 1
             let seconds = min(subject.check.intervalSeconds, Self.timeoutSecondsMax)
             timeouts.set(id, at: now.advanced(milliseconds: UInt64(seconds) * 1000))
@@ -101,11 +123,14 @@ package struct CheckSchedule: Sendable {
                 )
             )
         }
+        isBehind =
+            runningCount >= probesMax
+            && now.milliseconds(since: starts.earliest() ?? now) > Self.lateMilliseconds
     }
 
     /// When to call `wake`; nil without checks.
     package mutating func nextWake() -> Moment? {
-        let start = runningCount < Self.probesMax ? starts.earliest() : nil
+        let start = runningCount < probesMax ? starts.earliest() : nil
         return [start, timeouts.earliest()].compactMap(\.self).min()
     }
 

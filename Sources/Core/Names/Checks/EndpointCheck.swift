@@ -1,39 +1,54 @@
 package import Base
 
-/// How a node finds out whether one of its endpoints works: `tcp:PORT` or `http:PORT/PATH`.
+/// How a node finds out whether one of its endpoints works: `tcp:PORT`, `http:PORT/PATH` or `https:PORT/PATH`.
 package struct EndpointCheck: Hashable, Sendable, CustomStringConvertible {
+    /// What a probe speaks.
+    package enum Kind: String, Sendable {
+        case tcp, http, https
+    }
+
     /// The allowed seconds between two probes.
     package static let intervals = 1...86_400
     /// How much of a response is read to find its status.
     package static let responseBytesMax = 4096
+    /// How much is read in all before the connection is closed, so that a server can finish its response.
+    package static let drainedBytesMax = 256 << 10
     private static let pathBytesMax = 1024
 
+    package let kind: Kind
     package let port: UInt16
-    /// Nil for a check that only connects.
-    let path: String?
+    /// Empty for a check that only connects.
+    private let path: String
     package var intervalSeconds = 10
+    /// For the `Host` header and the TLS server name, in place of the address; it follows `NameRule`.
+    package var host: String?
 
-    /// Returns nil unless the text has one of the two forms, with a path of printable ASCII.
+    /// Returns nil unless the text has one of the forms, with a path of printable ASCII.
     package init?(_ text: String) {
-        let kind = text.prefix { $0 != ":" }
-        let digits = text.dropFirst(kind.count + 1).prefix { $0 != "/" }
+        let word = text.prefix { $0 != ":" }
+        let digits = text.dropFirst(word.count + 1).prefix { $0 != "/" }
         let path = text[digits.endIndex...]
-        guard kind == "http" || kind == "tcp" && path.isEmpty, digits.allSatisfy(\.isNumber),
+        guard let kind = Kind(rawValue: String(word)), kind != .tcp || path.isEmpty,
+            digits.allSatisfy(\.isNumber),
             let port = UInt16(digits), port > 0,
             path.utf8.count <= Self.pathBytesMax,
             path.utf8.allSatisfy({ (0x21..<0x7f).contains($0) })
         else { return nil }
+        self.kind = kind
         self.port = port
-        self.path = kind == "tcp" ? nil : path.isEmpty ? "/" : String(path)
+        self.path = kind != .tcp && path.isEmpty ? "/" : String(path)
     }
 
-    package var description: String { path.map { "http:\(port)\($0)" } ?? "tcp:\(port)" }
+    package var description: String { "\(kind.rawValue):\(port)\(path)" }
+
+    /// The name to ask a TLS server for; an address is none (RFC 6066 §3).
+    package var serverName: String? { host.flatMap { IPv4Address($0) == nil ? $0 : nil } }
 
     /// What a probe sends once it is connected; empty for a TCP check.
     package func request(to server: SocketEndpoint) -> [UInt8] {
-        guard let path else { return [] }
+        if kind == .tcp { return [] }
         return Array(
-            "GET \(path) HTTP/1.1\r\nHost: \(server)\r\nUser-Agent: waggle\r\nConnection: close\r\n\r\n"
+            "GET \(path) HTTP/1.1\r\nHost: \(host ?? "\(server)")\r\nUser-Agent: waggle\r\nConnection: close\r\n\r\n"
                 .utf8
         )
     }

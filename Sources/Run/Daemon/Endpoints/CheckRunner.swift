@@ -41,8 +41,13 @@ enum CheckRunner {
     /// Takes the events of probes among the poller's tokens.
     static func takeProbes(_ tokens: [UInt64], _ state: inout ControlState) {
         for token in tokens {
-            if let (id, outcome) = state.host.probes.take(token, state.host.watch.poller) {
-                state.upkeep.checks.finish(id, outcome)
+            guard let news = state.host.probes.take(token, state.host.watch.poller) else {
+                continue
+            }
+            if news.isOpen {
+                state.upkeep.checks.decide(news.endpoint, news.outcome)
+            } else {
+                state.upkeep.checks.finish(news.endpoint, news.outcome)
             }
         }
         // Before the next command, which may replace an endpoint that has a new result.
