@@ -221,7 +221,9 @@ struct DerivationTests {
                     name: try DomainName("s\(service)"),
                     vip4: service == 0 ? IPv4Address(10, 0, 1, 1) : nil
                 )
-                endpoint.ports = [ServicePort(transport: .tcp, name: "http", port: 80)]
+                if index % 2 == 0 {
+                    endpoint.ports = [ServicePort(transport: .tcp, name: "http", port: 80)]
+                }
             }
             if generator.below(4) == 0 {
                 endpoint.aliases = [try DomainName("a.b.c\(generator.below(3))")]

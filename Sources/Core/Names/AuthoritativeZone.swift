@@ -23,15 +23,12 @@ package struct AuthoritativeZone: Sendable {
                 (all[empty], above) = ([], empty.parent)
             }
         }
-        let edits = all.sorted { $0.key < $1.key }.map { name, sets in
-            var block: [UInt8] = []
-            let content = NameBlock.Content(
-                records: NameRecords(sets: sets),
-                sources: [],
-                childCount: 0
+        var edits = TableEdits(seed: seed, image: compiler.image)
+        for (name, sets) in all.sorted(by: { $0.key < $1.key }) {
+            edits.set(
+                name,
+                to: NameBlock.Content(records: NameRecords(sets: sets), sources: [], childCount: 0)
             )
-            NameBlock.append(name, content, image: compiler.image, to: &block)
-            return (name: name, block: Optional(block))
         }
         tables = NameTables(
             zone: NetworkTable(network: .root, seed: seed).following(edits, subnets: [], denial: [])

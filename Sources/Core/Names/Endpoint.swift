@@ -2,7 +2,7 @@ package import Base
 
 /// One attachment of a container or task to a network: the source of its names there.
 ///
-/// Rarely used fields are stored separately, so that a plain endpoint takes 56 bytes.
+/// Rarely used fields are stored separately, so that a plain endpoint takes 80 bytes.
 package struct Endpoint: Sendable {
     package var id: String
     package var network: DomainName
@@ -21,6 +21,8 @@ package struct Endpoint: Sendable {
     package var isContainer = false
     /// Whether it was added by hand to a network of a swarm, whose services keep their names.
     package var yieldsToServices = false
+    /// The origin of a remote endpoint; nil for an endpoint of this node.
+    package var gossip: RemoteOrigin?
     private var more: More?
 
     private struct Details: Hashable, Sendable {
@@ -31,9 +33,9 @@ package struct Endpoint: Sendable {
         var containerID: String?
         var ports: [ServicePort] = []
         var tie: Tie = .static
-        var gossip: RemoteOrigin?
         var check: EndpointCheck?
         var health: CheckResult?
+        var target: DomainName?
     }
 
     /// On the heap, so that reading one field does not copy all of them.
@@ -53,59 +55,65 @@ package struct Endpoint: Sendable {
 
     package var ipv6: IPv6Address? {
         get { more?.details.ipv6 }
-        set { change { $0.ipv6 = newValue } }
+        set { if newValue != ipv6 { change { $0.ipv6 = newValue } } }
     }
 
     package var service: ServiceMembership? {
         get { more?.details.service }
-        set { change { $0.service = newValue } }
+        set { if newValue != service { change { $0.service = newValue } } }
     }
 
     /// Names of the whole service, or of this endpoint when it has no service.
     package var aliases: [DomainName] {
         get { more?.details.aliases ?? [] }
-        set { change { $0.aliases = newValue } }
+        set { if newValue != aliases { change { $0.aliases = newValue } } }
     }
 
     /// Further names of this endpoint alone.
     package var taskAliases: [DomainName] {
         get { more?.details.taskAliases ?? [] }
-        set { change { $0.taskAliases = newValue } }
+        set { if newValue != taskAliases { change { $0.taskAliases = newValue } } }
     }
 
     /// Lower-case hex, 12 to 64 digits; the first 12 are one of its names.
     package var containerID: String? {
         get { more?.details.containerID }
-        set { change { $0.containerID = newValue } }
+        set { if newValue != containerID { change { $0.containerID = newValue } } }
     }
 
     package var ports: [ServicePort] {
         get { more?.details.ports ?? [] }
-        set { change { $0.ports = newValue } }
+        set { if newValue != ports { change { $0.ports = newValue } } }
     }
 
     package var tie: Tie {
         get { more?.details.tie ?? .static }
-        set { change { $0.tie = newValue } }
-    }
-
-    /// The origin of a remote endpoint; nil for an endpoint of this node.
-    package var gossip: RemoteOrigin? {
-        get { more?.details.gossip }
-        set { change { $0.gossip = newValue } }
+        set { if newValue != tie { change { $0.tie = newValue } } }
     }
 
     /// How this node probes it; nil for the endpoints of other nodes.
     package var check: EndpointCheck? {
         get { more?.details.check }
-        set { change { $0.check = newValue } }
+        set { if newValue != check { change { $0.check = newValue } } }
     }
 
     /// The last result of its check; nil before the first one.
     package var health: CheckResult? {
         get { more?.details.health }
-        set { change { $0.health = newValue } }
+        set { if newValue != health { change { $0.health = newValue } } }
     }
+
+    /// The name that its names are aliases of; such an endpoint has no address, service or check.
+    package var target: DomainName? {
+        get { more?.details.target }
+        set { if newValue != target { change { $0.target = newValue } } }
+    }
+
+    /// Whether it has no more than a name and an IPv4 address.
+    var isPlain: Bool { more == nil }
+
+    /// Whether it has an address or a target.
+    package var leadsSomewhere: Bool { ipv4 != nil || ipv6 != nil || target != nil }
 
     private mutating func change(_ edit: (inout Details) -> Void) {
         var details = more?.details ?? Details()
@@ -118,8 +126,8 @@ package struct Endpoint: Sendable {
         (network, name, ipv4, ipv6, service) == (
             other.network, other.name, other.ipv4, other.ipv6, other.service
         )
-            && (aliases, taskAliases, containerID, ports) == (
-                other.aliases, other.taskAliases, other.containerID, other.ports
+            && (aliases, taskAliases, containerID, ports, target) == (
+                other.aliases, other.taskAliases, other.containerID, other.ports, other.target
             )
     }
 
@@ -134,7 +142,7 @@ package struct Endpoint: Sendable {
 
 extension Endpoint {
     /// Whether connections should go to an endpoint; the best conditions come first.
-    package enum Condition: String, CaseIterable, Sendable {
+    package enum Condition: String, CaseIterable, Comparable, Sendable {
         case active
         case starting
         /// It still runs, but not for long.
@@ -144,6 +152,10 @@ extension Endpoint {
         /// Its check fails, or its container is unhealthy.
         case failing
         case drainedAndFailing = "drained,failing"
+
+        package static func < (left: Self, right: Self) -> Bool {
+            left != right && allCases.first { $0 == left || $0 == right } == left
+        }
     }
 
     package var condition: Condition {
@@ -160,7 +172,7 @@ extension Endpoint: Hashable {
             && left.isSuspected == right.isSuspected && left.isStarting == right.isStarting
             && left.isContainer == right.isContainer
             && left.yieldsToServices == right.yieldsToServices
-            && left.more?.details == right.more?.details
+            && left.gossip == right.gossip && left.more?.details == right.more?.details
     }
 
     package func hash(into hasher: inout Hasher) {

@@ -91,6 +91,15 @@ enum NameBlock {
         bytes[start + nameStart..<start + nameStart + Int(bytes[start + 4])]
     }
 
+    /// Whether the block at an offset is that of a name.
+    static func block(_ bytes: Span<UInt8>, at start: Int, hasName name: Span<UInt8>) -> Bool {
+        guard Int(bytes[start + 4]) == name.count else { return false }
+        for index in name.indices where bytes[start + nameStart + index] != name[index] {
+            return false
+        }
+        return true
+    }
+
     /// The bytes of the name in a complete block.
     static func bytes(of block: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
         block.dropFirst(nameStart).prefix(Int(block[block.startIndex + 4]))

@@ -16,6 +16,10 @@ struct NameShard: Sendable {
         self.init([])
     }
 
+    private init(bytes: [UInt8]) {
+        self.bytes = bytes
+    }
+
     /// Creates a shard from complete blocks.
     init(_ pieces: [Piece]) {
         let start = Self.head + 5 * pieces.count
@@ -76,8 +80,15 @@ struct NameShard: Sendable {
     }
 
     /// The offset of a name's block.
-    func find(_ name: DomainName) -> Int? {
-        places.first { NameBlock.bytes(bytes, at: $0).elementsEqual(name.bytes) }
+    func find(_ name: DomainName, tag: UInt8) -> Int? {
+        let wire = name.bytes
+        let own = bytes.span
+        let count = nameCount
+        for index in 0..<count where own[Self.head + index] == tag {
+            let start = bytes.uint32(at: Self.head + count + 4 * index)
+            if NameBlock.block(own, at: start, hasName: wire.span) { return start }
+        }
+        return nil
     }
 
     private var places: some Collection<Int> {
@@ -91,22 +102,84 @@ struct NameShard: Sendable {
         }
     }
 
-    /// A name that is added, changed or removed.
-    struct Edit {
-        let name: DomainName
+    /// A block of an earlier shard that stays.
+    struct Kept {
         let tag: UInt8
-        /// Its new block; nil when the name is removed.
-        let block: [UInt8]?
+        let block: Range<Int>
     }
 
-    /// A copy with `edits` applied; each name may appear once.
-    func applying(_ edits: [Edit]) -> NameShard {
-        let replaced = edits.compactMap { find($0.name) }
-        let kept = pieces.filter { !replaced.contains($0.block.startIndex) }
-        let ordered = edits.sorted { $0.tag == $1.tag ? $0.name < $1.name : $0.tag < $1.tag }
-        let fresh = ordered.compactMap { edit in
-            edit.block.map { Piece(tag: edit.tag, block: $0[...]) }
+    /// A copy with some of the edits applied, whose blocks are in `blocks`.
+    ///
+    /// `kept`: only memory, which the calls for many shards share.
+    func applying(
+        _ edits: Span<TableEdits.Edit>,
+        of blocks: [UInt8],
+        _ kept: inout [Kept]
+    ) -> NameShard {
+        list(into: &kept, without: edits, of: blocks.span)
+        var count = kept.count
+        var blockBytes = kept.reduce(0) { $0 + $1.block.count }
+        for index in edits.indices where !edits[index].isRemoved {
+            count += 1
+            blockBytes += edits[index].block.count
         }
-        return NameShard(kept + fresh)
+        var new = [UInt8](capacity: Self.head + 5 * count + blockBytes) { out in
+            out.append(little: count)
+            for index in kept.indices { out.append(kept[index].tag) }
+            for index in edits.indices where !edits[index].isRemoved {
+                out.append(Self.tag(edits[index].hash))
+            }
+            var place = Self.head + 5 * count
+            for index in kept.indices {
+                out.append(little: place)
+                place += kept[index].block.count
+            }
+            for index in edits.indices where !edits[index].isRemoved {
+                out.append(little: place)
+                place += edits[index].block.count
+            }
+        }
+        // Neighbours are copied together.
+        var run = 0..<0
+        for piece in kept {
+            if !run.isEmpty, piece.block.lowerBound != run.upperBound {
+                new += bytes[run]
+                run = 0..<0
+            }
+            run = (run.isEmpty ? piece.block : run).lowerBound..<piece.block.upperBound
+        }
+        new += bytes[run]
+        for index in edits.indices where !edits[index].isRemoved {
+            new += blocks[edits[index].block]
+        }
+        return NameShard(bytes: new)
+    }
+
+    private func list(
+        into kept: inout [Kept],
+        without edits: Span<TableEdits.Edit>,
+        of blocks: Span<UInt8>
+    ) {
+        kept.removeAll(keepingCapacity: true)
+        let own = bytes.span
+        let count = nameCount
+        names: for index in 0..<count {
+            let tag = own[Self.head + index]
+            let start = bytes.uint32(at: Self.head + count + 4 * index)
+            for edit in edits.indices where Self.tag(edits[edit].hash) == tag {
+                let at = edits[edit].block.lowerBound
+                let name = blocks.extracting(
+                    at + NameBlock.nameStart..<at + NameBlock.nameStart + Int(blocks[at + 4])
+                )
+                if NameBlock.block(own, at: start, hasName: name) { continue names }
+            }
+            kept.append(Kept(tag: tag, block: start..<start + NameBlock.length(bytes, at: start)))
+        }
+    }
+}
+
+extension OutputSpan where Element == UInt8 {
+    fileprivate mutating func append(little value: Int) {
+        for byte in 0..<4 { append(UInt8(truncatingIfNeeded: value >> (8 * byte))) }
     }
 }

@@ -9,9 +9,9 @@ package import Base
 /// `tasks.SERVICE` always resolves to the tasks. Drained endpoints are left out of a name's answer
 /// while others remain, and are used when none does. Source: docs/internals/architecture.md.
 package struct NetworkRecords {
-    private let network: DomainName
-    private let policy: NamePolicy
-    private let directory: ServiceDirectory
+    let network: DomainName
+    let policy: NamePolicy
+    let directory: ServiceDirectory
     /// By name; they say which Compose project an endpoint of this node belongs to.
     var sandboxes: [String: Sandbox] = [:]
 
@@ -77,7 +77,16 @@ package struct NetworkRecords {
     /// are full names.
     ///
     /// The list may contain duplicates.
-    package func names(of endpoint: Endpoint) -> [DomainName] {
+    package func names(of endpoint: Endpoint) -> [DomainName] { Self.names(of: endpoint) }
+
+    static func names(of endpoint: borrowing Endpoint) -> [DomainName] {
+        if endpoint.isPlain, let address = endpoint.ipv4 {
+            return [endpoint.name, ReverseName.name(of: .v4(address))]
+        }
+        return allNames(of: copy endpoint)
+    }
+
+    private static func allNames(of endpoint: Endpoint) -> [DomainName] {
         var names = [endpoint.name] + endpoint.taskAliases
         if let short = Self.shortID(endpoint) { names.append(short) }
         names += endpoint.aliases
@@ -96,7 +105,7 @@ package struct NetworkRecords {
     }
 
     /// `_http._tcp.SERVICE` and `_8080._tcp.SERVICE` (RFC 2782; the second form is an extension).
-    private func serviceNames(_ port: ServicePort, of name: DomainName) -> [DomainName] {
+    private static func serviceNames(_ port: ServicePort, of name: DomainName) -> [DomainName] {
         guard let transport = child("_\(port.transport.rawValue)", of: name) else { return [] }
         return [port.name, String(port.port)].compactMap { child("_\($0)", of: transport) }
     }
@@ -112,7 +121,7 @@ package struct NetworkRecords {
         endpoint.containerID.flatMap { label(String($0.prefix(12))) }
     }
 
-    private func child(_ text: String, of name: DomainName) -> DomainName? {
+    private static func child(_ text: String, of name: DomainName) -> DomainName? {
         Self.label(text).flatMap { try? DomainName($0, under: name) }
     }
 
@@ -131,6 +140,7 @@ package struct NetworkRecords {
         /// The same for a query that ends in the network's name.
         var servicesUnderNetwork: [Candidate<Offer>] = []
         var pointers: [DomainName] = []
+        var targets: [Candidate<DomainName>] = []
         var ttl: UInt32 = .max
 
         mutating func add(_ list: [IPAddress], _ condition: Endpoint.Condition, ttl: UInt32) {
@@ -314,6 +324,12 @@ package struct NetworkRecords {
         let name = owner.name
         let condition = endpoint.condition
         let aliases = endpoint.aliases
+        if let target = endpoint.target {
+            if names(of: endpoint).contains(name) {
+                gathered.targets.append(Candidate(value: target, condition: condition))
+            }
+            return
+        }
         let current = service(of: endpoint, settlement)
         let hasOnlyOwnNames = endpoint.isStarting || (current == nil && endpoint.service != nil)
         if hasOnlyOwnNames {
@@ -406,6 +422,10 @@ package struct NetworkRecords {
         if case let longer = Self.best(entry.servicesUnderNetwork), longer != offers {
             sets.append(serviceSet(longer))
             sets[sets.count - 1].isUnderNetwork = true
+        }
+        // An alias has no other records (RFC 1034 §3.6.2).
+        if sets.isEmpty, let target = Self.best(entry.targets).min(by: { $0.isLower(than: $1) }) {
+            sets.append(RecordSet(type: .cname, ttl: ttl, data: [.name(target)]))
         }
         return NameRecords(sets: sets)
     }

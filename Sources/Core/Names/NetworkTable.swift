@@ -239,37 +239,36 @@ extension NetworkTable {
     func content(of name: DomainName) -> (sources: [UInt32], childCount: UInt32)? {
         let hash = NameHash.of(name.bytes, seed: seed)
         let shard = shards[Int(truncatingIfNeeded: hash) & (shards.count - 1)]
-        guard let start = shard.find(name) else { return nil }
+        guard let start = shard.find(name, tag: NameShard.tag(hash)) else { return nil }
         return (
             NameBlock.sources(shard.bytes, at: start),
             NameBlock.childCount(shard.bytes, at: start)
         )
     }
 
-    /// A copy with changed names: a block for each added or changed name, nil for each removed
-    /// one.
+    /// A copy with changed names.
     ///
     /// `subnets`: ascending.
     func following(
-        _ edits: [(name: DomainName, block: [UInt8]?)],
+        _ edits: TableEdits,
         subnets: [CIDR],
         denial: [UInt8]
     ) -> NetworkTable {
-        let growth = edits.reduce(0) { $0 + ($1.block == nil ? 0 : 1) }
-        var shards = resized(for: nameCount + growth)
+        var shards = resized(for: nameCount + edits.all.count { !$0.isRemoved })
         var count = nameCount
-        var perShard: [Int: [NameShard.Edit]] = [:]
-        for edit in edits {
-            let hash = NameHash.of(edit.name.bytes, seed: seed)
-            let shard = Int(truncatingIfNeeded: hash) & (shards.count - 1)
-            perShard[shard, default: []].append(
-                NameShard.Edit(name: edit.name, tag: NameShard.tag(hash), block: edit.block)
-            )
-        }
-        for shard in perShard.keys.sorted() {
-            let fresh = shards[shard].applying(perShard[shard] ?? [])
-            count += fresh.nameCount - shards[shard].nameCount
+        let mask = UInt64(shards.count - 1)
+        let ordered = edits.all.sorted { ($0.hash & mask, $0.hash) < ($1.hash & mask, $1.hash) }
+        var kept: [NameShard.Kept] = []
+        var start = 0
+        while start < ordered.count {
+            let shard = Int(ordered[start].hash & mask)
+            var end = start + 1
+            while end < ordered.count, Int(ordered[end].hash & mask) == shard { end += 1 }
+            let old = shards[shard]
+            let fresh = old.applying(ordered.span.extracting(start..<end), of: edits.bytes, &kept)
+            count += fresh.nameCount - old.nameCount
             shards[shard] = fresh
+            start = end
         }
         return NetworkTable(
             following: self,

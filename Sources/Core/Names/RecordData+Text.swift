@@ -37,3 +37,8 @@ extension RecordData {
         }
     }
 }
+
+extension DomainName {
+    /// Compares as people read names; `<` compares the labels' lengths first.
+    func isLower(than other: DomainName) -> Bool { description < other.description }
+}

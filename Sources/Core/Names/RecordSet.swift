@@ -103,7 +103,7 @@ package struct NameRecords: Hashable, Sendable {
     }
 
     package init(sets: [RecordSet], standing: Standing = .whole) {
-        self.sets = sets.sorted { $0.type < $1.type }
+        self.sets = sets.count < 2 ? sets : sets.sorted { $0.type < $1.type }
         self.standing = standing
     }
 

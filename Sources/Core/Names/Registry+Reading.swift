@@ -47,20 +47,9 @@ extension Registry {
         tied.places(ofProcess: pid).map { endpoints[$0] }.sorted { $0.id < $1.id }
     }
 
-    /// The endpoint that an earlier command has added with the same values.
-    ///
-    /// `hasID`: whether the command has chosen the id, which then has to be the same too.
-    package func original(of endpoint: Endpoint, hasID: Bool) -> Endpoint? {
-        func isSame(_ known: Endpoint) -> Bool {
-            known.origin == .command && known.check == endpoint.check
-                && known.hasSameRecords(as: endpoint)
-                && known.tie.isSame(as: endpoint.tie)
-        }
-        if hasID { return endpoints[endpoint.id].flatMap { isSame($0) ? $0 : nil } }
-        // Many endpoints may share a name, or an address, but few share both.
-        let names = [endpoint.name] + endpoint.addresses.map { ReverseName.name(of: $0) }
-        let lists = names.map { table(of: endpoint.network)?.content(of: $0)?.sources ?? [] }
-        return lists.min { $0.count < $1.count }?.map { endpoints[$0] }.first(where: isSame)
+    /// The endpoints that give a name its records, in no particular order.
+    func unsortedSources(of name: DomainName, in network: DomainName) -> [Endpoint] {
+        table(of: network)?.content(of: name)?.sources.map { endpoints[$0] } ?? []
     }
 
     /// The containers of this node whose address a container of another node has too.

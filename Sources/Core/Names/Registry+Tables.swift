@@ -57,8 +57,8 @@ extension Registry {
     ) {
         let network = endpoint.network
         effect.touch(network)
-        let names = NetworkRecords(network: network, policy: policy).names(of: endpoint)
-        for name in names { pending[network, default: TableUpdate()].note(name, step) }
+        let names = NetworkRecords.names(of: endpoint)
+        pending[network, default: TableUpdate()].note(names, step)
         pendingCount += names.count
         if pendingCount > Self.pendingMax { flush() }
     }
@@ -143,12 +143,9 @@ extension Registry {
     }
 
     private func table(of list: [(key: DomainName, value: NameRecords)]) -> NetworkTable {
-        var edits: [(name: DomainName, block: [UInt8]?)] = []
+        var edits = TableEdits(seed: seed, image: compiler.image)
         for (name, records) in list {
-            var block: [UInt8] = []
-            let content = NameBlock.Content(records: records, sources: [], childCount: 0)
-            NameBlock.append(name, content, image: compiler.image, to: &block)
-            edits.append((name, block))
+            edits.set(name, to: NameBlock.Content(records: records, sources: [], childCount: 0))
         }
         return NetworkTable(network: .root, seed: seed).following(
             edits,
@@ -159,8 +156,7 @@ extension Registry {
 
     /// The endpoints that a name's records come from, in order of id.
     package func sources(of name: DomainName, in network: DomainName) -> [Endpoint] {
-        let places = table(of: network)?.content(of: name)?.sources ?? []
-        return places.map { endpoints[$0] }.sorted { Self.precedes($0, $1) }
+        unsortedSources(of: name, in: network).sorted { Self.precedes($0, $1) }
     }
 
     /// The current records of a name in a network; nil when the name does not exist.

@@ -61,8 +61,7 @@ package struct Registry: ~Copyable {
         var endpointPlaces: Set<UInt32> = []
         /// Places of its remote endpoints, by their keys in NetworkDB's table.
         var remotePlaces: [String: UInt32] = [:]
-        /// Blocks around addresses outside the declared subnets, with the number of addresses in
-        /// each.
+        /// Without declared subnets, the blocks around its addresses, with the number of addresses in each.
         private var blocks: [CIDR: Int] = [:]
         /// The place of its table in `NameTables`.
         let table: Int
@@ -70,19 +69,30 @@ package struct Registry: ~Copyable {
         /// The blocks whose reverse names belong to the network, ascending.
         package private(set) var subnets: [CIDR] = []
 
+        mutating func insert(remote id: String, at place: UInt32) {
+            endpointPlaces.insert(place)
+            remotePlaces[id] = place
+        }
+
         mutating func count(_ endpoint: Endpoint, by difference: Int) {
-            for address in endpoint.addresses + (endpoint.service?.virtualAddresses ?? [])
-            where !declaredSubnets.contains(where: { $0.contains(address) }) {
-                let bits = if case .v4 = address { 24 } else { 64 }
-                guard let block = CIDR(around: address, prefixBits: bits) else { continue }
-                let before = blocks[block] ?? 0
-                let after = before + difference
-                blocks[block] = after == 0 ? nil : after
-                if before == 0 { insert(block) }
-                if after == 0, !declaredSubnets.contains(block) {
-                    subnets.removeAll { $0 == block }
-                }
+            guard declaredSubnets.isEmpty else { return }
+            if let address = endpoint.ipv4 { count(.v4(address), by: difference) }
+            if endpoint.isPlain { return }
+            if let address = endpoint.ipv6 { count(.v6(address), by: difference) }
+            for address in endpoint.service?.virtualAddresses ?? [] {
+                count(address, by: difference)
             }
+        }
+
+        private mutating func count(_ address: IPAddress, by difference: Int) {
+            guard let block = CIDR(around: address, prefixBits: address.isV6 ? 64 : 24) else {
+                return
+            }
+            let before = blocks[block] ?? 0
+            let after = before + difference
+            blocks[block] = after == 0 ? nil : after
+            if before == 0 { insert(block) }
+            if after == 0 { subnets.removeAll { $0 == block } }
         }
 
         mutating func declare(_ subnets: [CIDR], _ endpoints: some Sequence<Endpoint>) {
@@ -93,7 +103,6 @@ package struct Registry: ~Copyable {
         }
 
         private mutating func insert(_ block: CIDR) {
-            if declaredSubnets.contains(block) { return }
             var low = 0
             var high = subnets.count
             while low < high {

@@ -34,7 +34,8 @@ package enum ReverseName {
 
     /// The address of a reverse name; nil for every other name.
     package static func address(of name: DomainName) -> IPAddress? {
-        if name.isAtOrBelow(zone4) { return address4(name.bytes).map { .v4($0) } }
+        guard endsInArpa(name) else { return nil }
+        if let address = address4(name.bytes) { return .v4(address) }
         guard name.isAtOrBelow(zone6) else { return nil }
         var key = NameKey(seed: 0)
         key.load(name)
@@ -46,15 +47,26 @@ package enum ReverseName {
     private static func address4(_ bytes: [UInt8]) -> IPv4Address? {
         var (value, start): (UInt32, Int) = (0, 0)
         for shift in stride(from: UInt32(0), to: 32, by: 8) {
+            guard start < bytes.count else { return nil }
             let end = start + 1 + Int(bytes[start])
             guard let byte = decimal(start + 1..<end, { bytes[$0] }) else { return nil }
             (value, start) = (value | UInt32(byte) << shift, end)
         }
-        return start + zone4.bytes.count == bytes.count ? IPv4Address(value) : nil
+        let zone = zone4.bytes
+        guard start + zone.count == bytes.count else { return nil }
+        for index in zone.indices where bytes[start + index] != zone[index] { return nil }
+        return IPv4Address(value)
     }
 
     static func isReverse(_ name: DomainName) -> Bool {
-        name.isAtOrBelow(zone4) || name.isAtOrBelow(zone6)
+        endsInArpa(name)
+            && (address4(name.bytes) != nil || name.isAtOrBelow(zone4) || name.isAtOrBelow(zone6))
+    }
+
+    /// A cheap test that rules out nearly all other names.
+    private static func endsInArpa(_ name: DomainName) -> Bool {
+        let count = name.bytes.count
+        return count > 5 && name.bytes[count - 5] == 4 && name.bytes[count - 4] == UInt8(ascii: "a")
     }
 
     /// A parsed reverse name: the address block of its labels, and whether other labels precede

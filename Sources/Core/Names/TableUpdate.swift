@@ -24,7 +24,15 @@ struct NameSources {
             let belongsToService = name.bytes.count > 1 && name.bytes[1] == UInt8(ascii: "_")
             return NameRecords(sets: [], standing: belongsToService ? .whole : .underSuffixOnly)
         }
-        let own = records.records(of: name, from: sources.map { endpoints[$0] })
+        if sources.count == 1, fromFiles == nil,
+            let single = records.records(of: name, fromOnly: endpoints[sources[0]])
+        {
+            return single
+        }
+        var all = sources.map { endpoints[$0] }
+        // An alias has no other records.
+        if fromFiles != nil { all.removeAll { $0.target != nil } }
+        let own = records.records(of: name, from: all)
         return fromFiles.map { own.adding($0.sets) } ?? own
     }
 
@@ -59,37 +67,52 @@ struct TableUpdate: Sendable {
     mutating func note(_ name: DomainName, _ step: Step?) {
         let level = name.labelCount
         while levels.count <= level { levels.append([:]) }
-        if let step {
-            levels[level][name, default: Touched()].steps.append(step)
-        } else if levels[level][name] == nil {
-            levels[level][name] = Touched()
-        }
+        levels[level][name, default: Touched()].add(step)
+    }
+
+    mutating func note(_ names: [DomainName], _ step: Step?) {
+        for name in names { note(name, step) }
     }
 
     private struct Touched {
-        var steps: [Step] = []
+        /// Most names have one step, which needs no array.
+        var first: Step?
+        var later: [Step] = []
         var childDifference = 0
+
+        mutating func add(_ step: Step?) {
+            guard let step else { return }
+            if first == nil { first = step } else { later.append(step) }
+        }
     }
 
-    /// The new blocks of all added and changed names; nil for removed ones.
+    /// The names that are added, changed or removed.
     ///
     /// Processes the longest names first, since a name exists as long as names below it do.
     func edits(
         to table: NetworkTable,
         from sources: NameSources
-    ) -> [(name: DomainName, block: [UInt8]?)] {
+    ) -> TableEdits {
         var levels = levels
-        var edits: [(name: DomainName, block: [UInt8]?)] = []
-        edits.reserveCapacity(levels.reduce(0) { $0 + $1.count })
+        var edits = TableEdits(seed: table.seed, image: sources.compiler.image)
         for level in levels.indices.dropFirst().reversed() {
             // Unordered: names of one level do not depend on each other, and a shard sorts its own.
             for (name, touched) in levels[level] {
                 let known = table.content(of: name)
-                let places = Self.places(known?.sources ?? [], after: touched.steps)
+                let places = Self.places(known?.sources ?? [], after: touched)
                 let children = Int(known?.childCount ?? 0) + touched.childDifference
                 let records = sources.records(of: name, places, UInt32(children))
                 if records == nil, known == nil { continue }
-                edits.append((name, records.map { block(name, $0, places, children, sources) }))
+                edits.set(
+                    name,
+                    to: records.map {
+                        NameBlock.Content(
+                            records: $0,
+                            sources: places,
+                            childCount: UInt32(children)
+                        )
+                    }
+                )
                 let existed = known != nil
                 if level > 1, (records != nil) != existed, !ReverseName.isReverse(name),
                     let parent = name.parent
@@ -102,32 +125,13 @@ struct TableUpdate: Sendable {
         return edits
     }
 
-    private func block(
-        _ name: DomainName,
-        _ records: NameRecords,
-        _ places: [UInt32],
-        _ children: Int,
-        _ sources: NameSources
-    ) -> [UInt8] {
-        let content = NameBlock.Content(
-            records: records,
-            sources: places,
-            childCount: UInt32(children)
-        )
-        var block: [UInt8] = []
-        // Enough for one record.
-        block.reserveCapacity(128)
-        NameBlock.append(name, content, image: sources.compiler.image, to: &block)
-        return block
-    }
-
     /// The places after the changes, ascending.
-    private static func places(_ known: [UInt32], after steps: [Step]) -> [UInt32] {
-        if steps.isEmpty { return known }
-        if known.isEmpty, steps.count == 1, case .gained(let place) = steps[0] { return [place] }
+    private static func places(_ known: [UInt32], after touched: Touched) -> [UInt32] {
+        guard let first = touched.first else { return known }
+        if known.isEmpty, touched.later.isEmpty, case .gained(let place) = first { return [place] }
         // The last change of each endpoint counts.
         var last: [UInt32: Bool] = [:]
-        for step in steps {
+        for step in [first] + touched.later {
             switch step {
             case .gained(let place): last[place] = true
             case .lost(let place): last[place] = false

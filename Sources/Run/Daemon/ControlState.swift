@@ -280,7 +280,7 @@ struct ControlState: ~Copyable {
         let moments = [
             hasWork ? now : nil, registry.nextWake(), keeper.nextWake?.moment, waiters.nextWake,
             host.upstreams.due, upkeep.awaited.nextWake, gossip.tables.nextWake, saved.nextCatchUp,
-            saved.nextFlush, upkeep.checks.nextWake(), upkeep.reviews.nextWake,
+            saved.nextFlush, upkeep.checks.nextWake(), upkeep.reviews.nextWake, gossip.burst.endsAt,
         ]
         return moments.compactMap { $0 }.min()
     }

@@ -65,6 +65,16 @@ extension RecordCompiler {
     )
 
     private static func image(of set: RecordSet) -> [UInt8] {
+        if set.data.count == 1, set.glue.isEmpty, case let data = set.data[0].bytes,
+            data.count < 1024
+        {
+            // Most sets have one record: a pointer, ten bytes and the data.
+            var image: [UInt8] = []
+            image.reserveCapacity(8 + 12 + data.count)
+            image.append(number: 12 + data.count, bytes: 8)
+            RecordEncoder.append(.question, type: set.type, ttl: set.ttl, data: data, to: &image)
+            return image
+        }
         var records: [UInt8] = []
         records.reserveCapacity(48 + 16 * set.data.count)
         var ends: [Int] = []

@@ -40,6 +40,7 @@ package struct EndpointRecord: Hashable, Sendable {
         var isContainer = false
         var yieldsToServices = false
         var checkOutput: [UInt8] = []
+        var target: [UInt8] = []
     }
 
     /// Field 1, which every record has.
@@ -107,6 +108,14 @@ package struct EndpointRecord: Hashable, Sendable {
     package var yieldsToServices: Bool {
         get { marks.yieldsToServices }
         set { marks.yieldsToServices = newValue }
+    }
+
+    /// Field 114: the name that the endpoint is an alias of, in place of an address.
+    ///
+    /// Nodes without this field ignore a record that has no address.
+    package var target: [UInt8] {
+        get { marks.target }
+        set { marks.target = newValue }
     }
 
     /// Field 111: the last result of its check; empty without one.

@@ -30,7 +30,7 @@ package struct RemoteChange: Hashable, Sendable {
     package let value: Value
 
     package enum Value: Hashable, Sendable {
-        case record(EndpointRecord)
+        indirect case record(EndpointRecord)
         /// The entry exists, but its bytes are not a valid record, so it gives no names.
         case unreadable
         /// The entry was deleted.

@@ -8,7 +8,7 @@ package import Gossip
 extension Endpoint {
     /// The endpoint of a record.
     ///
-    /// nil when the record has no name or no address, or when a required name is invalid. Invalid
+    /// nil when the record has no name, neither an address nor a target, or when a required name is invalid. Invalid
     /// optional fields are left out.
     package init?(_ record: EndpointRecord, id: String, network: DomainName) {
         guard !id.isEmpty, let name = Self.name(record.name) else { return nil }
@@ -16,7 +16,12 @@ extension Endpoint {
         let further = record.moreAddresses
         ipv4 = record.address ?? further.lazy.compactMap(\.v4).first
         ipv6 = further.lazy.compactMap(\.v6).first
-        if ipv4 == nil, ipv6 == nil { return nil }
+        if ipv4 == nil, ipv6 == nil {
+            guard let target = Self.name(record.target), record.serviceID.isEmpty else {
+                return nil
+            }
+            self.target = target
+        }
         if !record.serviceID.isEmpty {
             guard let service = Self.name(record.serviceName) else { return nil }
             let id = String(decoding: record.serviceID, as: UTF8.self)
@@ -47,6 +52,14 @@ extension Endpoint {
     }
 
     private static func name(_ bytes: [UInt8]) -> DomainName? {
+        // One label of plain ASCII needs no parser.
+        if NameRule.isLabel(bytes) {
+            let wire = [UInt8](capacity: bytes.count + 1) { out in
+                out.append(UInt8(bytes.count))
+                for byte in bytes { out.append(byte) }
+            }
+            return try? DomainName(labels: wire.span)
+        }
         guard !bytes.isEmpty, let text = String(validating: bytes, as: UTF8.self),
             let name = try? DomainName(text), !name.isRoot
         else { return nil }
@@ -55,6 +68,7 @@ extension Endpoint {
 
     /// Valid names without duplicates, in order.
     private static func names(_ list: [[UInt8]]) -> [DomainName] {
+        if list.isEmpty { return [] }
         var names: [DomainName] = []
         var seen: Set<DomainName> = []
         for case let name? in list.lazy.map({ name($0) }) where seen.insert(name).inserted {
@@ -114,6 +128,7 @@ extension EndpointRecord {
         ports = endpoint.ports.map {
             Port(name: Array($0.name.utf8), Port.Transport($0.transport), target: UInt32($0.port))
         }
+        if let target = endpoint.target { self.target = Array("\(target)".utf8) }
         isDisabled = endpoint.drained
         isStarting = endpoint.isStarting
         isContainer = endpoint.isContainer

@@ -24,7 +24,7 @@ extension Registry {
         _ effect: inout Effect
     ) {
         discovery.counts.changes += 1
-        guard networks[change.network] != nil else {
+        guard networks.keys.contains(change.network) else {
             discovery.counts.strange += 1
             return
         }
@@ -37,7 +37,7 @@ extension Registry {
         }
         let endpoint = endpoint(change)
         if endpoint == nil, change.value != .gone { discovery.counts.invalid += 1 }
-        guard let id = String(validating: change.key, as: UTF8.self) else { return }
+        guard let id = endpoint?.id ?? String(validating: change.key, as: UTF8.self) else { return }
         put(endpoint, id, in: change.network, at: now, &effect)
     }
 
@@ -66,9 +66,11 @@ extension Registry {
             if let place { removeRemote(at: place, now, &effect) }
             return
         }
-        let isCopy = isCopy(endpoint)
-        if isCopy { effect.copiedEndpoints.append(OwnEndpoint(network: network, id: id)) }
-        endpoint.gossip?.isShadowed = isOwn(id, in: network) && !isCopy
+        if isOwn(id, in: network) {
+            let isCopy = isCopy(endpoint)
+            if isCopy { effect.copiedEndpoints.append(OwnEndpoint(network: network, id: id)) }
+            endpoint.gossip?.isShadowed = !isCopy
+        }
         if let place {
             if isSame(endpoint, as: endpoints[place]),
                 endpoint.gossip?.isShadowed == endpoints[place].gossip?.isShadowed
@@ -109,8 +111,7 @@ extension Registry {
     private mutating func insertRemote(_ endpoint: Endpoint, _ effect: inout Effect) {
         guard let gossip = endpoint.gossip else { return }
         let place = endpoints.insert(endpoint)
-        networks[endpoint.network]?.endpointPlaces.insert(place)
-        networks[endpoint.network]?.remotePlaces[endpoint.id] = place
+        networks[endpoint.network]?.insert(remote: endpoint.id, at: place)
         discovery.add(place, of: gossip.owner)
         if !gossip.isShadowed { enlist(endpoint, at: place, &effect) }
     }

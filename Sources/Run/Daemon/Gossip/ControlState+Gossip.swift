@@ -8,6 +8,10 @@ import Names
 
 /// The control thread's part in the gossip cluster: it drives the engine `TableSync`.
 extension ControlState {
+    /// So many changes leave megabytes of free memory, which is given back after a pause of this length.
+    private static let burstChanges = 4096
+    private static let burstMilliseconds: UInt64 = 1000
+
     /// Begins to announce this node's endpoints, and to take those of other nodes.
     mutating func begin(_ service: GossipService) {
         gossip.plane = .serving
@@ -71,6 +75,10 @@ extension ControlState {
         }
         let tables = service.node.takeTableNews()
         tell(.news(tables.news, isLost: tables.isLost))
+        gossip.burst.changes += tables.news.count
+        if !tables.news.isEmpty, gossip.burst.changes >= Self.burstChanges {
+            gossip.burst.endsAt = Clock.now().advanced(milliseconds: Self.burstMilliseconds)
+        }
         let problems = service.problems
         if hasMembers || gossip.problems != problems {
             gossip.problems = problems
@@ -95,6 +103,10 @@ extension ControlState {
         if gossip.service?.isOverdue == true { followGossip() }
         gossip.tables.wake(&registry, at: now)
         runTables()
+        if let end = gossip.burst.endsAt, end <= now {
+            gossip.burst = (0, nil)
+            Heap.giveBack()
+        }
     }
 
     private mutating func runTables() {

@@ -16,6 +16,8 @@ struct GossipState: ~Copyable {
     var lostAddress: Problem?
     var tables = TableSync(codec: .wire)
     var readers = Readers()
+    /// Table changes since free memory was last given back, and when to do that next.
+    var burst: (changes: Int, endsAt: Moment?) = (0, nil)
 
     /// Who gets the outputs of `tables`; they are called on the control thread, in order.
     struct Readers {

@@ -12,7 +12,7 @@ extension EndpointRecord {
     /// Unknown fields are skipped. Invalid aliases and addresses, and those beyond the limits, are
     /// ignored; the others stay usable. An address of the other family in field 4 or 5 is treated
     /// as one in field 104 or 100. Throws: `TableFault`; `name` without a name, `address` without
-    /// any address.
+    /// any address or target.
     package init(_ bytes: Span<UInt8>) throws(TableFault) {
         guard bytes.count <= TableLimits.recordBytesMax else {
             throw .length(claimed: bytes.count, limit: TableLimits.recordBytesMax)
@@ -25,7 +25,7 @@ extension EndpointRecord {
             switch field.number {
             case 4: firstVirtual = bytes.address(try field.range())
             case 5: first = bytes.address(try field.range())
-            case 1, 2, 3, 103, 105, 106, 107, 111: try read(name: field, bytes)
+            case 1, 2, 3, 103, 105, 106, 107, 111, 114: try read(name: field, bytes)
             case 6, 102: try read(port: field, bytes)
             case 7, 8, 108: try read(alias: field, bytes)
             case 100, 104: try read(address: field, bytes)
@@ -41,7 +41,7 @@ extension EndpointRecord {
         address = Self.v4(first, orInto: &moreAddresses)
         virtualAddress = Self.v4(firstVirtual, orInto: &moreVirtualAddresses)
         if name.isEmpty { throw .name(field: 1, bytes: 0) }
-        if address == nil, moreAddresses.isEmpty { throw .address(field: 5) }
+        if address == nil, moreAddresses.isEmpty, target.isEmpty { throw .address(field: 5) }
     }
 
     private static func v4(
@@ -70,6 +70,7 @@ extension EndpointRecord {
         case 3, 107: serviceID = text
         case 103: zone = text
         case 111: checkOutput = text
+        case 114: target = text
         default: containerID = text
         }
     }
@@ -140,6 +141,7 @@ extension EndpointRecord {
         out.append(field: 111, bytes: checkOutput)
         out.append(field: 112, flag: isContainer)
         out.append(field: 113, flag: yieldsToServices)
+        out.append(field: 114, bytes: target)
         return out
     }
 }

@@ -149,7 +149,7 @@ extension TableSync {
     /// The entry of an own endpoint, or its deletion; nil if the node is not on the network.
     func change(_ subject: OwnEndpoint, _ endpoint: Endpoint?) -> NetworkDB.OwnChange? {
         guard let id = swarm.id(of: subject.network), tables[id] != nil else { return nil }
-        var record = endpoint.flatMap { $0.addresses.isEmpty ? nil : EndpointRecord($0) }
+        var record = endpoint.flatMap { $0.leadsSomewhere ? EndpointRecord($0) : nil }
         if swarm.isIsolated, swarm.names[subject.network] != nil { record?.isDisabled = true }
         var name = subject.id
         if tables[id]?.copies.contains(name) == true, let run { name += "@\(run.own)" }

@@ -67,9 +67,11 @@ extension TableSync {
     /// Returns the change for the registry, if it is one.
     private mutating func take(_ change: NetworkDB.Change, at now: Moment) -> RemoteChange? {
         let (id, key) = (change.network, change.entry.key)
-        guard tables[id]?.awaited == nil else { return nil }
+        guard let (awaited, name) = tables[id].map({ ($0.awaited, $0.name) }), awaited == nil else {
+            return nil
+        }
         if change.entry.table == .peers { setPeer(key, in: id, change.value, of: change.owner) }
-        guard change.entry.table == .endpoints, let network = tables[id]?.name else { return nil }
+        guard change.entry.table == .endpoints, let network = name else { return nil }
         return RemoteChange(
             network: network,
             key: key,
