@@ -83,6 +83,19 @@ struct EarlierStateTests {
         }
     }
 
+    @Test("a log with a target and an HTTPS check opens")
+    func targets() async throws {
+        try await withNode(isUp: false) { node in
+            let log = Repository.root.appending(path: "fixtures/state/22/names.log").path
+            try await require("install", "-Dt", node.stateDirectory, log)
+            try await node.up()
+            let list = try await node.look("endpoints").list
+            #expect(list.first?["target"].text == "pg.example.org")
+            #expect(list.last?["check"].text == "https:8443/up")
+            #expect(list.last?["checkHost"].text == "shop.example.org")
+        }
+    }
+
     @Test("a stored endpoint keeps its wildcard alias")
     func wildcard() async throws {
         try await withNode(isUp: false) { node in

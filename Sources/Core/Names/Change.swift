@@ -98,6 +98,8 @@ package enum RegistryError: Error, Hashable, Sendable {
     case placeChanged(String)
     case tooManySandboxes(limit: Int)
     case endpointExists(String)
+    /// The endpoint with this id belongs to something that a command does not replace, given in words.
+    case endpointOfAnother(String, String)
     case noEndpoint(String)
     case noAddress(String)
     case notRenewable(String)
@@ -127,7 +129,8 @@ package enum RegistryError: Error, Hashable, Sendable {
         switch self {
         case .noSandbox, .noEndpoint, .noNetwork: .notFound
         case .noNetworks, .repeatedNetwork, .placeChanged, .noAddress, .notRenewable: .invalid
-        case .sandboxExists, .placeTaken, .tooManySandboxes, .endpointExists, .tooManyEndpoints,
+        case .sandboxExists, .placeTaken, .tooManySandboxes, .endpointExists, .endpointOfAnother,
+            .tooManyEndpoints,
             .serviceClash, .networkInUse, .ownedByFile, .nameOfService, .otherNetwork:
             .conflict
         }
@@ -152,11 +155,13 @@ extension RegistryError: CustomStringConvertible {
         case .tooManySandboxes(let limit):
             "sandbox: this node has reached the limit of \(limit); remove some first"
         case .endpointExists(let id):
-            "endpoint \(id): it already exists; remove it first or leave out --id"
+            "endpoint \(id): it already exists; give each endpoint its own id, or ask to replace it"
+        case .endpointOfAnother(let id, let keeper):
+            "endpoint \(id): it belongs to \(keeper), and is not replaced; choose another id, or remove it first"
         case .noEndpoint(let id):
             "endpoint \(id): no such endpoint; see 'waggle endpoint ls'"
         case .noAddress(let id):
-            "endpoint \(id): it has no address; specify --ip or --ip6"
+            "endpoint \(id): it has no address; specify --ip, --ip6 or --target"
         case .notRenewable(let id):
             "endpoint \(id): it has no TTL to renew; it was added without --ttl"
         case .tooManyEndpoints(let limit):

@@ -26,22 +26,29 @@ extension Registry {
         }
     }
 
-    func check(_ list: [Endpoint]) throws(RegistryError) {
-        if endpoints.count + list.count > Self.endpointsMax {
+    /// `replaced`: the ids of own endpoints that are removed in the same step.
+    func check(_ list: [Endpoint], replacing replaced: Set<String> = []) throws(RegistryError) {
+        var leaving: [ServiceKey: Int] = [:]
+        for endpoint in replaced.sorted().compactMap({ endpoints[$0] }) {
+            guard let service = endpoint.service else { continue }
+            leaving[ServiceKey(network: endpoint.network, name: service.name), default: 0] += 1
+        }
+        if endpoints.count + list.count - replaced.count > Self.endpointsMax {
             throw .tooManyEndpoints(limit: Self.endpointsMax)
         }
         var fresh: Set<String> = []
         var modes: [ServiceKey: [IPAddress]] = [:]
         for endpoint in list {
-            if endpoints[endpoint.id] != nil || !fresh.insert(endpoint.id).inserted {
+            let isUsed = endpoints.place(of: endpoint.id) != nil && !replaced.contains(endpoint.id)
+            if isUsed || !fresh.insert(endpoint.id).inserted {
                 throw .endpointExists(endpoint.id)
             }
-            if endpoint.addresses.isEmpty, !endpoint.isContainer { throw .noAddress(endpoint.id) }
+            if !endpoint.leadsSomewhere, !endpoint.isContainer { throw .noAddress(endpoint.id) }
             // The swarm's managers decide between tasks that disagree.
             if case .sandbox(let name) = endpoint.tie, try sandbox(name).owner != nil { continue }
             guard let service = endpoint.service else { continue }
             let key = ServiceKey(network: endpoint.network, name: service.name)
-            let known = modes[key] ?? virtualAddresses(of: key)
+            let known = modes[key] ?? virtualAddresses(of: key, without: leaving[key] ?? 0)
             if let known, known != service.virtualAddresses {
                 throw .serviceClash(
                     service: service.name,
@@ -69,8 +76,8 @@ extension Registry {
     ///
     /// Bindings from other nodes are not checked here; `ServiceSettlement` resolves conflicts with
     /// them.
-    private func virtualAddresses(of key: ServiceKey) -> [IPAddress]? {
-        guard let state = networks[key.network]?.served[key.name], state.ownCount > 0 else {
+    private func virtualAddresses(of key: ServiceKey, without leaving: Int) -> [IPAddress]? {
+        guard let state = networks[key.network]?.served[key.name], state.ownCount > leaving else {
             return nil
         }
         return state.virtualAddresses

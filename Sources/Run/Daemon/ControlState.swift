@@ -170,15 +170,30 @@ struct ControlState: ~Copyable {
     // MARK: Commands
 
     /// Adds a sandbox for a command; its sockets are open when this returns.
+    ///
+    /// The same request again changes nothing. `mayReplace`: whether it may change the sandbox that has its name and place.
     mutating func add(
         _ request: SandboxRequest,
+        mayReplace: Bool = false,
         _ durability: Durability = .required
     ) throws(Failure) {
-        let sandbox: Sandbox
+        var sandbox: Sandbox
         do throws(SystemError) {
             sandbox = try RequestMapping.sandbox(request, origin: .command)
         } catch {
             throw .system("sandbox \(request.name): \(error); specify the id of a running process")
+        }
+        if let old = registry.sandboxes[sandbox.name], old.origin == .command, old.owner == nil,
+            old.place == sandbox.place
+        {
+            // What the engine needs was found out at the first time.
+            if !request.redirect, sandbox.redirect { sandbox.redirect = old.redirect }
+            if old == sandbox { return }
+            if mayReplace, old.redirect == sandbox.redirect, old.files == sandbox.files {
+                try check(.replaceSandbox(sandbox))
+                try HandmadeOverlays.useOverlays(among: sandbox.networks, &self)
+                return try save([.replaceSandbox(sandbox)], durability)
+            }
         }
         try check(.addSandbox(sandbox))
         if sandbox.owner == nil { try HandmadeOverlays.useOverlays(among: sandbox.networks, &self) }
@@ -198,8 +213,11 @@ struct ControlState: ~Copyable {
 
     /// Adds endpoints for a command, all or none; returns their ids.
     ///
-    /// An endpoint that exists with the same values is only renewed.
-    mutating func add(_ requests: [EndpointRequest]) throws(Failure) -> [String] {
+    /// `EndpointAddition` says what becomes of those that exist already.
+    mutating func add(
+        _ requests: [EndpointRequest],
+        mayReplace: Bool = false
+    ) throws(Failure) -> [String] {
         let now = Clock.now()
         var endpoints: [Endpoint] = []
         endpoints.reserveCapacity(requests.count)
@@ -227,22 +245,19 @@ struct ControlState: ~Copyable {
             if let problem = runKeeper() { throw Self.refusal(of: request, problem) }
             held.append(Int32(number))
         }
-        var ids: [String] = []
-        var new: [Endpoint] = []
-        var renewals: [Change] = []
-        for (request, endpoint) in zip(requests, endpoints) {
-            let known = registry.original(of: endpoint, hasID: request.id != nil)
-            ids.append(known?.id ?? endpoint.id)
-            if known == nil { new.append(endpoint) }
-            if let known, case .timeToLive(_, let until) = endpoint.tie {
-                renewals.append(.renewEndpoint(known.id, until: until))
+        ContainerReview.markContainers(among: &endpoints, self)
+        var addition: EndpointAddition
+        do throws(RegistryError) {
+            let all = zip(endpoints, requests).map {
+                EndpointAddition.Request($0, hasID: $1.id != nil)
             }
+            addition = try EndpointAddition(all, mayReplace: mayReplace, in: registry)
+        } catch {
+            throw .refused(error)
         }
-        ContainerReview.markContainers(among: &new, self)
-        try check(.addEndpoints(new))
-        try HandmadeOverlays.placeOnOverlays(&new, &self)
-        try save([.addEndpoints(new)] + renewals)
-        return ids
+        try HandmadeOverlays.placeOnOverlays(&addition.added, &self)
+        try save(addition.changes)
+        return addition.ids
     }
 
     private static func refusal(

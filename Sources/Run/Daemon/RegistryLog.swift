@@ -27,6 +27,8 @@ struct RegistryLog: ~Copyable {
     var displaced = DisplacedObjects()
     private var log: LineLog
     private var bytesAfterRewrite = 0
+    /// Whether a rewrite could make the log shorter; not while it has only got new endpoints.
+    private var hasOutdated = false
     private var rewrite: Rewrite?
     /// Why the log lacks changes that were applied; nil once a rewrite has added them.
     private(set) var problem: SystemError?
@@ -81,11 +83,15 @@ struct RegistryLog: ~Copyable {
     ///
     /// On failure none of them is stored.
     mutating func append(_ changes: [Change]) throws(SystemError) {
-        let records = changes.compactMap { Self.record($0)?.bytes }
+        let records = Self.records(changes)
         if records.isEmpty { return }
         try log.append(all: pending + records)
         (pending, nextFlush) = ([], nil)
-        for change in changes { displaced.take(change) }
+        for change in changes {
+            displaced.take(change)
+            if case .addEndpoints = change { continue }
+            hasOutdated = true
+        }
     }
 
     /// Writes a change that removes one of `displaced`, and nothing of the registry.
@@ -105,6 +111,7 @@ struct RegistryLog: ~Copyable {
         // A sandbox of the file that ends may have the name of a displaced one.
         let kept = changes.contains(where: displaced.isRemoved) ? displaced.changes : []
         for change in changes where kept.isEmpty { displaced.take(change) }
+        hasOutdated = true
         pending += (changes + kept).compactMap { Self.record($0)?.bytes }
         if nextFlush == nil, !pending.isEmpty {
             nextFlush = Clock.now().advanced(milliseconds: Self.batchMilliseconds)
@@ -138,7 +145,7 @@ struct RegistryLog: ~Copyable {
 
     /// Whether the log has grown enough to be rewritten.
     var needsRewrite: Bool {
-        rewrite == nil && log.size > 2 * bytesAfterRewrite + Self.slackBytes
+        rewrite == nil && hasOutdated && log.size > 2 * bytesAfterRewrite + Self.slackBytes
     }
 
     var isBeingRewritten: Bool { rewrite != nil }
@@ -239,6 +246,16 @@ struct RegistryLog: ~Copyable {
         }
     }
 
+    /// Leaves out the removal of an endpoint that is added again, so that a write that is cut short cannot lose it.
+    private static func records(_ changes: [Change]) -> [[UInt8]] {
+        var added: Set<String> = []
+        for case .addEndpoints(let list) in changes.dropFirst() { added.formUnion(list.map(\.id)) }
+        return changes.compactMap { change in
+            if case .removeEndpoint(let id) = change, added.contains(id) { return nil }
+            return record(change)?.bytes
+        }
+    }
+
     /// The record of a change; nil for an object of the configuration file.
     private static func record(_ change: Change) -> JSONValue? {
         switch change {
@@ -265,7 +282,9 @@ struct RegistryLog: ~Copyable {
         case .addEndpoints(let list):
             let kept = list.filter { $0.origin == .command }
             guard !kept.isEmpty else { return nil }
-            return ["op": "endpoints", "value": .array(kept.map(item))]
+            // Earlier versions read a record only up to its first target.
+            let ordered = kept.filter { $0.target == nil } + kept.filter { $0.target != nil }
+            return ["op": "endpoints", "value": .array(ordered.map(item))]
         case .removeEndpoint(let id):
             return ["op": "removeEndpoint", "id": .string(id)]
         case .drainEndpoint(let id):
@@ -298,6 +317,7 @@ struct RegistryLog: ~Copyable {
         var item: JSONValue = ["endpoint": request.json]
         item["check"] = endpoint.check.map { .string("\($0)") }
         item["checkInterval"] = endpoint.check.map { .integer($0.intervalSeconds) }
+        item["checkHost"] = endpoint.check?.host.map { .string($0) }
         for (key, names) in [("aliases", endpoint.aliases), ("taskAliases", endpoint.taskAliases)]
         where names.contains(where: \.isWildcard) {
             item[key] = .strings(names.map { "\($0)" })
@@ -401,6 +421,9 @@ struct RegistryLog: ~Copyable {
             guard EndpointCheck.intervals.contains(seconds) else { throw ReplayError.shape }
             endpoint.check = EndpointCheck(text)
             endpoint.check?.intervalSeconds = seconds
+            endpoint.check?.host = item["checkHost"]?.stringValue.flatMap {
+                NameRule.isName($0) ? $0 : nil
+            }
         }
         endpoint.isStarting = item["starting"] == .bool(true)
         return endpoint

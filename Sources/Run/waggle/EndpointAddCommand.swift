@@ -7,7 +7,7 @@ extension EndpointCommand {
     struct Add: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "add",
-            abstract: "Add endpoints and print their ids."
+            abstract: "Add or change endpoints and print their ids."
         )
 
         @Option(help: ArgumentHelp("Network of the endpoint.", valueName: "net")) var network:
@@ -15,6 +15,12 @@ extension EndpointCommand {
         @Option(help: "Name of the endpoint.") var name: String?
         @Option(help: ArgumentHelp("IPv4 address.", valueName: "addr")) var ip: String?
         @Option(help: ArgumentHelp("IPv6 address.", valueName: "addr")) var ip6: String?
+        @Option(
+            help: ArgumentHelp(
+                "Host that the name leads to, in place of an address.",
+                valueName: "host"
+            )
+        ) var target: String?
         @Option(help: ArgumentHelp("Service that the endpoint belongs to.", valueName: "svc"))
         var service: String?
         @Option(help: ArgumentHelp("Service id.", valueName: "id")) var serviceId: String?
@@ -50,10 +56,13 @@ extension EndpointCommand {
                 valueName: "seconds"
             )
         ) var ttl: Int?
-        @Option(help: "Probe the endpoint's address: tcp:PORT or http:PORT/PATH.") var check:
-            String?
+        @Option(help: "Probe the endpoint's address: tcp:PORT, http:PORT/PATH or https:PORT/PATH.")
+        var check: String?
         @Option(help: ArgumentHelp("Time between two probes; 10 by default.", valueName: "seconds"))
         var checkInterval: Int?
+        @Option(
+            help: ArgumentHelp("Host header and TLS server name of the probes.", valueName: "name")
+        ) var checkHost: String?
         @Option(help: "JSON array of endpoints, '-' for stdin; adds all or none.")
         var file: String?
         @OptionGroup var json: JSONFlag
@@ -70,7 +79,7 @@ extension EndpointCommand {
                 bytes = try EndpointRequest(body).json.bytes
             }
             let daemon = socket.daemon(for: "endpoint", "add")
-            let response = try await daemon.send("POST", ["endpoints"], body: bytes)
+            let response = try await daemon.add(to: "endpoints", bytes)
             try daemon.print(response, asJSON: json.json) { answer in
                 let ids = answer["ids"]?.arrayValue ?? [answer["id"] ?? .null]
                 return ids.compactMap { $0.stringValue }.joined(separator: "\n")
@@ -84,6 +93,7 @@ extension EndpointCommand {
                 ("network", network), ("name", name), ("ip", ip), ("ip6", ip6),
                 ("service", service), ("serviceId", serviceId), ("vip", vip), ("vip6", vip6),
                 ("containerId", containerId), ("id", id), ("sandbox", sandbox), ("check", check),
+                ("checkHost", checkHost), ("target", target),
             ]
             for (key, text) in texts { body[key] = text.map { .string($0) } }
             let lists = [("alias", alias), ("taskAlias", taskAlias), ("port", port)]

@@ -21,7 +21,7 @@ struct EndpointCommand: ParsableCommand {
 
         func run() async throws {
             let daemon = socket.daemon(for: "endpoint", "drain")
-            _ = try await daemon.send("POST", ["endpoints", id, "drain"])
+            try await daemon.change("POST", ["endpoints", id, "drain"])
         }
     }
 
@@ -35,7 +35,7 @@ struct EndpointCommand: ParsableCommand {
 
         func run() async throws {
             let daemon = socket.daemon(for: "endpoint", "undrain")
-            _ = try await daemon.send("POST", ["endpoints", id, "undrain"])
+            try await daemon.change("POST", ["endpoints", id, "undrain"])
         }
     }
 
@@ -64,7 +64,7 @@ struct EndpointCommand: ParsableCommand {
         @OptionGroup var socket: SocketOption
 
         func run() async throws {
-            _ = try await socket.daemon(for: "endpoint", "rm").send("DELETE", ["endpoints", id])
+            try await socket.daemon(for: "endpoint", "rm").change("DELETE", ["endpoints", id])
         }
     }
 

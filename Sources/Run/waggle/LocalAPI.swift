@@ -53,6 +53,38 @@ struct LocalAPI {
         return response
     }
 
+    /// Sends a change, and prints the daemon's notes about its effect.
+    @discardableResult
+    func change(_ method: String, _ path: [String]) async throws -> APIResponse {
+        Self.printingNotes(of: try await send(method, path))
+    }
+
+    /// Adds something, or replaces what has its name or id, and prints the daemon's notes.
+    @discardableResult
+    func add(to collection: String, _ body: [UInt8]) async throws -> APIResponse {
+        var request = APIRequest(
+            method: "POST",
+            path: WaggleRoute.prefix + [collection],
+            query: [],
+            body: body
+        )
+        var response = try await client.send(request)
+        if response.status == 409 {
+            // Only now, since the daemon of an earlier release refuses the parameter.
+            request.query = [APIRequest.Parameter("replace", "true")]
+            if case let second = try await client.send(request), second.status != 400 {
+                response = second
+            }
+        }
+        if let failure = CommandFailure(response, in: words) { throw failure }
+        return Self.printingNotes(of: response)
+    }
+
+    private static func printingNotes(of response: APIResponse) -> APIResponse {
+        for note in response.notes { Console.complain("note: \(note)") }
+        return response
+    }
+
     /// GETs a document and prints it: unchanged with `--json`, otherwise formatted by `human`.
     func show(
         _ path: [String],

@@ -69,7 +69,7 @@ struct SandboxCommand: ParsableCommand {
             claimName()
             let request = try SandboxRequest(body)
             let daemon = socket.daemon(for: "sandbox", "add")
-            _ = try await daemon.send("POST", ["sandboxes"], body: request.json.bytes)
+            try await daemon.add(to: "sandboxes", request.json.bytes)
             if case .listen(let place) = request.place, !place.address.isLoopback, allow.isEmpty {
                 Console.complain(
                     "note: \(place) answers only this machine and its networks' subnets; --allow adds other clients"

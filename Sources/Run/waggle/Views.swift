@@ -24,7 +24,8 @@ package enum Views {
         return table(document, header) { endpoint in
             [
                 Table.cell(endpoint["id"]), Table.cell(endpoint["network"]),
-                Table.cell(endpoint["name"]), both(endpoint, "ip", "ip6"),
+                Table.cell(endpoint["name"]),
+                endpoint["target"]?.stringValue ?? both(endpoint, "ip", "ip6"),
                 Table.cell(endpoint["service"]), both(endpoint, "vip", "vip6"),
                 tie(endpoint["tie"]), state(of: endpoint, otherwise: "active"),
                 Table.age(endpoint["ageSeconds"]?.intValue),

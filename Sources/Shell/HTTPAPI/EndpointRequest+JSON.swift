@@ -37,7 +37,7 @@ extension EndpointRequest {
         tie = try Self.tie(&reader)
         check = try Self.check(&reader)
         try reader.finish()
-        try requireAddress(reader)
+        if target == nil { try requireAddress(reader) } else { try requireOnlyTarget(reader) }
         try requireService(reader)
     }
 
@@ -45,6 +45,11 @@ extension EndpointRequest {
         ip = try Self.ipv4(&reader, "ip")
         ip6 = try Self.ipv6(&reader, "ip6")
         findsAddress = try reader.bool("findAddress") ?? false
+        target = try reader.parsed("target", as: "a host name; an address belongs in ip or ip6") {
+            text in
+            let name = text.hasSuffix(".") ? String(text.dropLast()) : text
+            return NameRule.isName(name) && IPv4Address(name) == nil ? name : nil
+        }
         vip = try Self.ipv4(&reader, "vip")
         vip6 = try Self.ipv6(&reader, "vip6")
     }
@@ -62,6 +67,17 @@ extension EndpointRequest {
         case .none, .ttl:
             throw reader.missing("sandbox", allowed: "a sandbox or a pid together with \(path)")
         }
+    }
+
+    private func requireOnlyTarget(_ reader: ObjectReader) throws(FieldError) {
+        let others = [
+            ("ip", ip != nil), ("ip6", ip6 != nil), ("findAddress", findsAddress),
+            ("service", service != nil),
+            ("serviceId", serviceID != nil), ("vip", vip != nil), ("vip6", vip6 != nil),
+            ("port", !ports.isEmpty), ("check", check != nil),
+        ]
+        guard let (key, _) = others.first(where: \.1) else { return }
+        throw FieldError(path: reader.path(of: key), .conflict(with: reader.path(of: "target")))
     }
 
     private static func ipv4(
@@ -93,13 +109,20 @@ extension EndpointRequest {
     }
 
     private static func check(_ reader: inout ObjectReader) throws(FieldError) -> EndpointCheck? {
-        let wanted = "tcp:PORT or http:PORT/PATH"
+        let wanted = "tcp:PORT, http:PORT/PATH or https:PORT/PATH"
         var check = try reader.parsed("check", as: wanted) { EndpointCheck($0) }
-        guard let seconds = try reader.int("checkInterval", in: EndpointCheck.intervals) else {
-            return check
+        if let seconds = try reader.int("checkInterval", in: EndpointCheck.intervals) {
+            if check == nil { throw reader.missing("check", allowed: wanted) }
+            check?.intervalSeconds = seconds
         }
-        if check == nil { throw reader.missing("check", allowed: wanted) }
-        check?.intervalSeconds = seconds
+        guard let host = try reader.name("checkHost") else { return check }
+        guard let kind = check?.kind else {
+            throw reader.missing("check", allowed: "http:PORT/PATH or https:PORT/PATH")
+        }
+        if kind == .tcp {
+            throw FieldError(path: reader.path(of: "checkHost"), .conflict(with: "a TCP check"))
+        }
+        check?.host = host
         return check
     }
 
@@ -141,7 +164,8 @@ extension EndpointRequest {
         let texts: [(String, String?)] = [
             ("ip", ip?.description), ("ip6", ip6?.description), ("service", service),
             ("serviceId", serviceID), ("vip", vip?.description), ("vip6", vip6?.description),
-            ("containerId", containerID), ("id", id),
+            ("containerId", containerID), ("id", id), ("target", target),
+            ("checkHost", check?.host),
         ]
         for (key, text) in texts {
             json[key] = text.map { .string($0) }

@@ -226,6 +226,7 @@ package struct EndpointReport: Sendable, Hashable {
             "aliases": .strings(request.aliases), "taskAliases": .strings(request.taskAliases),
             "containerId": .optional(request.containerID),
             "ports": .strings(request.ports.map { $0.description }), "tie": tie,
+            "target": .optional(request.target), "checkHost": .optional(request.check?.host),
             "check": .optional(request.check?.description),
             "checkInterval": request.check.map { .integer($0.intervalSeconds) } ?? .null,
             "failing": .bool(health?.isFailing ?? false), "lastCheck": .optional(health?.output),

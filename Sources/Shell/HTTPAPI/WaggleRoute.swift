@@ -15,10 +15,10 @@ package enum WaggleRoute: Sendable, Hashable {
     case records(network: String?, watch: UInt64?)
     /// `type` is the mnemonic as given, "A" by default.
     case explain(name: String, type: String, sandbox: String)
-    case addSandbox(SandboxRequest)
+    case addSandbox(SandboxRequest, mayReplace: Bool = false)
     case removeSandbox(name: String)
     /// `isList` is whether the body was an array, so that the response contains a list of ids.
-    case addEndpoints([EndpointRequest], isList: Bool)
+    case addEndpoints([EndpointRequest], isList: Bool, mayReplace: Bool = false)
     case removeEndpoint(id: String)
     case drainEndpoint(id: String)
     case undrainEndpoint(id: String)
@@ -73,12 +73,15 @@ package enum WaggleRoute: Sendable, Hashable {
                 sandbox: try parameters.required("sandbox")
             )
         case ("sandboxes", "POST"):
-            let body = try body(request)
-            return .addSandbox(try checked { () throws(FieldError) in try SandboxRequest(body) })
+            let (body, mayReplace) = try addition(request)
+            return .addSandbox(
+                try checked { () throws(FieldError) in try SandboxRequest(body) },
+                mayReplace: mayReplace
+            )
         case ("networks", "POST"):
             let body = try body(request)
             return .attachNetwork(try checked { () throws(FieldError) in try NetworkAttach(body) })
-        case ("endpoints", "POST"): return try addEndpoints(try body(request))
+        case ("endpoints", "POST"): return try addEndpoints(request)
         case ("flush", "POST"): return .flush(name: try flushedName(request))
         case ("members", "GET"):
             let parameters = try Parameters(request, ["all"])
@@ -173,14 +176,16 @@ package enum WaggleRoute: Sendable, Hashable {
         return route
     }
 
-    private static func addEndpoints(_ body: JSONValue) throws(RouteError) -> WaggleRoute {
+    private static func addEndpoints(_ request: APIRequest) throws(RouteError) -> WaggleRoute {
+        let (body, mayReplace) = try addition(request)
         guard case .array(let elements) = body else {
             let one = try checked { () throws(FieldError) in try EndpointRequest(body) }
-            return .addEndpoints([one], isList: false)
+            return .addEndpoints([one], isList: false, mayReplace: mayReplace)
         }
         return .addEndpoints(
             try checked { () throws(FieldError) in try Self.endpoints(elements) },
-            isList: true
+            isList: true,
+            mayReplace: mayReplace
         )
     }
 
@@ -207,8 +212,19 @@ package enum WaggleRoute: Sendable, Hashable {
         return endpoints
     }
 
-    private static func body(_ request: APIRequest) throws(RouteError) -> JSONValue {
-        _ = try Parameters(request, [], watchable: false)
+    /// The body of a request that adds something, and its parameter `replace`.
+    private static func addition(
+        _ request: APIRequest
+    ) throws(RouteError) -> (JSONValue, mayReplace: Bool) {
+        let mayReplace = try Parameters(request, ["replace"], watchable: false).flag("replace")
+        return (try body(request, parameters: ["replace"]), mayReplace)
+    }
+
+    private static func body(
+        _ request: APIRequest,
+        parameters: [String] = []
+    ) throws(RouteError) -> JSONValue {
+        _ = try Parameters(request, parameters, watchable: false)
         do {
             return try JSONValue(
                 parsing: request.body,

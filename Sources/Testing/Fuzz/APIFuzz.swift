@@ -28,9 +28,9 @@ func fuzzAPI(_ bytes: [UInt8]) {
 /// The values of a request are the same after encoding and decoding.
 private func check(_ route: WaggleRoute) {
     switch route {
-    case .addSandbox(let sandbox):
+    case .addSandbox(let sandbox, _):
         invariant((try? SandboxRequest(sandbox.json)) == sandbox, "\(sandbox)")
-    case .addEndpoints(let endpoints, _):
+    case .addEndpoints(let endpoints, _, _):
         for endpoint in endpoints {
             invariant((try? EndpointRequest(endpoint.json)) == endpoint, "\(endpoint)")
         }

@@ -24,11 +24,13 @@ package struct EndpointRequest: Hashable, Sendable {
 
     package var network: String
     package var name: String
-    /// `ip`, `ip6` or `findsAddress` is set.
+    /// `ip`, `ip6`, `findsAddress` or `target` is set.
     package var ip: IPv4Address?
     package var ip6: IPv6Address?
     /// Whether to use the addresses that the interfaces of its sandbox or process will get.
     package var findsAddress = false
+    /// The name that this one is an alias of.
+    package var target: String?
     package var service: String?
     package var serviceID: String?
     private var virtual = VirtualAddresses()
@@ -51,6 +53,11 @@ package struct EndpointRequest: Hashable, Sendable {
         taskAliases = []
         ports = []
         tie = .none
+    }
+
+    /// Whether it has a container's id, or ends with a sandbox.
+    package var isOfContainer: Bool {
+        if case .sandbox = tie { true } else { containerID != nil }
     }
 
     package var vip: IPv4Address? {

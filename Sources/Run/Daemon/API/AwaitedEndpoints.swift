@@ -8,10 +8,15 @@ import Names
 extension ControlState {
     /// Adds endpoints and returns their ids; those without an address are added once their
     /// containers have one.
-    mutating func addOrAwait(_ requests: [EndpointRequest]) throws(Failure) -> [String] {
-        guard requests.contains(where: \.findsAddress) else { return try add(requests) }
+    mutating func addOrAwait(
+        _ requests: [EndpointRequest],
+        mayReplace: Bool
+    ) throws(Failure) -> [String] {
+        guard requests.contains(where: \.findsAddress) else {
+            return try add(requests, mayReplace: mayReplace)
+        }
         var named = requests
-        for index in named.indices where named[index].id == nil {
+        for index in named.indices where named[index].id == nil && named[index].findsAddress {
             named[index].id = RequestMapping.freshID()
         }
         let late = named.filter(\.findsAddress)
@@ -24,8 +29,10 @@ extension ControlState {
         guard upkeep.awaited.count + late.count <= limit else {
             throw .refused(.tooManyEndpoints(limit: limit))
         }
-        let ready = named.filter { !$0.findsAddress }
-        if !ready.isEmpty { _ = try add(ready) }
+        let ready = named.indices.filter { !named[$0].findsAddress }
+        for (index, id) in zip(ready, try add(ready.map { named[$0] }, mayReplace: mayReplace)) {
+            named[index].id = id
+        }
         for request in late {
             // A second call of the hook replaces its first request.
             _ = upkeep.awaited.remove {

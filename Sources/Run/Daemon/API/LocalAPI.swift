@@ -154,8 +154,8 @@ extension ControlState {
         case .networks: return list(Reports.networks(self).map { $0.json })
         case .records(let network, _):
             return list(Reports.records(of: try known(network), self).map { $0.json })
-        case .addSandbox(let request):
-            try add(request)
+        case .addSandbox(let request, let mayReplace):
+            try add(request, mayReplace: mayReplace)
             let report = keeper.sandboxes[request.name].map { Reports.sandbox($0) }
             return .json(report?.json ?? .null, status: 201, index: waiters.index)
         case .removeSandbox(let name):
@@ -163,22 +163,26 @@ extension ControlState {
             try refuseFileObject(registry.sandboxes[name]?.origin, "sandbox \(name)")
             try commit(.removeSandbox(name))
             return .done
-        case .addEndpoints(let requests, let isList):
-            let ids = try addOrAwait(requests)
+        case .addEndpoints(let requests, let isList, let mayReplace):
+            let ids = try addOrAwait(requests, mayReplace: mayReplace)
             let body: JSONValue = isList ? ["ids": .strings(ids)] : ["id": .optional(ids.first)]
-            return .json(body, status: 201, index: waiters.index)
+            return APIResponse.json(body, status: 201, index: waiters.index).with(
+                notes: notes.added(ids, in: registry)
+            )
         case .removeEndpoint(let id):
             if upkeep.awaited.remove(where: { $0.id == id }) { return .done }
             if try removeDisplaced(by: .removeEndpoint(id)) { return .done }
             try refuseFileObject(registry.endpoints[id]?.origin, "endpoint \(id)")
+            let endpoint = registry.endpoints[id]
             try commit(.removeEndpoint(id))
-            return .done
+            guard let endpoint else { return .done }
+            return APIResponse.done.with(notes: notes.removed(endpoint, in: registry))
         case .drainEndpoint(let id):
             try commit(.drainEndpoint(id))
-            return .done
+            return APIResponse.done.with(notes: notes.drained(id, in: registry))
         case .undrainEndpoint(let id):
             try commit(.undrainEndpoint(id))
-            return .done
+            return APIResponse.done.with(notes: notes.undrained(id, in: registry))
         case .renewEndpoint(let id):
             try renew(id)
             return .done
@@ -200,16 +204,10 @@ extension ControlState {
         }
     }
 
-    /// Drains all endpoints of this node in one step; returns an error response on failure.
-    mutating func drainAll() -> APIResponse? {
-        let changes = registry.endpoints.ids.filter { registry.endpoints[$0]?.drained == false }
-            .map { Change.drainEndpoint($0) }
-        if changes.isEmpty { return nil }
-        do throws(Failure) {
-            try save(changes)
-            return nil
-        } catch {
-            return .failure(error.status, error.message)
+    private var notes: EndpointNotes {
+        let service = gossip.service
+        return EndpointNotes { endpoint in
+            endpoint.gossip.map { service?.name(of: $0.owner) ?? "\($0.owner)" } ?? ""
         }
     }
 

@@ -80,6 +80,7 @@ enum Reports {
         list +=
             [state.gossip.lostAddress].compactMap(\.self) + state.gossip.problems
             + failedNodes(state)
+        list += failingChecks(state)
         for cause in state.gossip.tables.problems { add(.gossip, cause) }
         for cause in state.configuration.notYetBuilt { add(.configuration, "\(cause)") }
         return list

@@ -8,7 +8,8 @@ import Names
 enum RequestMapping {
     static func freshID() -> String {
         let digits = String(KernelRandom.uint64() >> 16, radix: 16)
-        return String(repeating: "0", count: 12 - digits.count) + digits
+        return String(repeating: "0", count: EndpointAddition.generatedIDDigits - digits.count)
+            + digits
     }
 
     /// Throws: `SystemError` if a process in the request cannot be inspected.
@@ -82,6 +83,13 @@ enum RequestMapping {
             network: name(request.network),
             name: name(request.name)
         )
+        // `db.lab.test` on `lab.test` means `db`; a container's name is taken as it is.
+        if !request.isOfContainer, let short = endpoint.name.relative(to: endpoint.network),
+            !short.isRoot
+        {
+            endpoint.name = short
+        }
+        endpoint.target = request.target.map(name)
         endpoint.ipv4 = request.ip
         endpoint.ipv6 = request.ip6
         endpoint.service = request.service.map {
@@ -159,7 +167,8 @@ enum RequestMapping {
         request.id = endpoint.id
         request.ip = endpoint.ipv4
         request.ip6 = endpoint.ipv6
-        request.findsAddress = endpoint.addresses.isEmpty
+        request.findsAddress = !endpoint.leadsSomewhere
+        request.target = endpoint.target.map { "\($0)" }
         request.service = endpoint.service.map { "\($0.name)" }
         request.serviceID = endpoint.service?.id
         request.vip = endpoint.service?.vip4

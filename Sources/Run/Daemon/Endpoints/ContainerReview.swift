@@ -9,7 +9,7 @@ enum ContainerReview {
     /// Marks the new endpoints that have an address of the container that they are tied to.
     static func markContainers(among endpoints: inout [Endpoint], _ state: borrowing ControlState) {
         var known: [Tie: [IPAddress]] = [:]
-        for index in endpoints.indices {
+        for index in endpoints.indices where endpoints[index].target == nil {
             let tie = endpoints[index].tie
             let own = known[tie] ?? containerAddresses(of: tie, state) ?? []
             known[tie] = own

@@ -61,7 +61,7 @@ extension Configuration {
 
     /// An id that stays the same for an entry of the file at every start.
     private static func id(of request: EndpointRequest) -> String {
-        let addresses = [request.ip.map { "\($0)" }, request.ip6.map { "\($0)" }]
+        let addresses = [request.ip.map { "\($0)" }, request.ip6.map { "\($0)" }, request.target]
         let text = ([request.network, request.name] + addresses.compactMap { $0 })
             .joined(separator: " ")
         let digits = String(NameHash.of(Array(text.utf8), seed: 0) >> 16, radix: 16)

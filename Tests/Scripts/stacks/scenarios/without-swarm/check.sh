@@ -41,8 +41,8 @@ serve 192.0.2.22:8080
 eventually "a pass brings it back" answers api '192.0.2.21 192.0.2.22'
 waggle_on 2 endpoint drain api1
 type_page < <(grep -e '--name api[12]' "$guide")
-check "other values under an id are refused" refuses 'already exists' \
-    waggle_on 2 endpoint add --network lab.test --name api1 --ip 192.0.2.23 --id api1
+check "an endpoint of another service is not replaced" refuses 'belongs to the service api' \
+    waggle_on 2 endpoint add --network lab.test --name api1 --service web --ip 192.0.2.23 --id api1
 restart 1 2
 eventually "the cluster and the drain outlast a restart of all nodes" answers api 192.0.2.22
 waggle_on 2 endpoint undrain api1
