@@ -166,7 +166,7 @@ final class StackTests {
             "default": ["name": "shop_default", "enable_ipv6": true, "ipam": ["config": pools]]
         ]
         #expect(stops.isEmpty)
-        #expect(stack.remarks.count { $0.text.contains("overlay.outboundIPv6") } == 1)
+        #expect(stack.remarks.count { "\($0)".contains("overlay.outboundIPv6") } == 1)
         #expect(stack.text().contains("10.7.0.0/24") && !stack.text().contains("fd00"))
         project["networks"]?["default"]?["enable_ipv4"] = false
         try add("web", #""networks": {"default": {"ipv6_address": "fd00:1::5"}}"#)

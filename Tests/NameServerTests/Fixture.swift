@@ -44,8 +44,8 @@ final class Fixture: Sendable {
             compiler: .images
         )
         let network = try DomainName("svc.internal")
-        let subnet = try Self.known(CIDR("10.0.0.0/16"))
-        _ = try registry.apply(.attach(network, subnets: [subnet], origin: .command), at: .zero)
+        let subnets = try ["10.0.0.0/16", "fd00::/64"].map { try Self.known(CIDR($0)) }
+        _ = try registry.apply(.attach(network, subnets: subnets, origin: .command), at: .zero)
         _ = registry.replace(zone: try Self.zone())
         _ = try registry.apply(.addEndpoints(try Self.endpoints(network)), at: .zero)
         _ = try registry.apply(.removeEndpoint("zero"), at: .zero)
