@@ -110,29 +110,29 @@ struct NameShard: Sendable {
 
     /// A copy with some of the edits applied, whose blocks are in `blocks`.
     ///
-    /// `kept`: only memory, which the calls for many shards share.
+    /// `staying`: only memory, which the calls for many shards share.
     func applying(
         _ edits: Span<TableEdits.Edit>,
         of blocks: [UInt8],
-        _ kept: inout [Kept]
+        _ staying: inout [Kept]
     ) -> NameShard {
-        list(into: &kept, without: edits, of: blocks.span)
-        var count = kept.count
-        var blockBytes = kept.reduce(0) { $0 + $1.block.count }
+        list(into: &staying, without: edits, of: blocks.span)
+        var count = staying.count
+        var blockBytes = staying.reduce(0) { $0 + $1.block.count }
         for index in edits.indices where !edits[index].isRemoved {
             count += 1
             blockBytes += edits[index].block.count
         }
         var new = [UInt8](capacity: Self.head + 5 * count + blockBytes) { out in
             out.append(little: count)
-            for index in kept.indices { out.append(kept[index].tag) }
+            for index in staying.indices { out.append(staying[index].tag) }
             for index in edits.indices where !edits[index].isRemoved {
                 out.append(Self.tag(edits[index].hash))
             }
             var place = Self.head + 5 * count
-            for index in kept.indices {
+            for index in staying.indices {
                 out.append(little: place)
-                place += kept[index].block.count
+                place += staying[index].block.count
             }
             for index in edits.indices where !edits[index].isRemoved {
                 out.append(little: place)
@@ -141,7 +141,7 @@ struct NameShard: Sendable {
         }
         // Neighbours are copied together.
         var run = 0..<0
-        for piece in kept {
+        for piece in staying {
             if !run.isEmpty, piece.block.lowerBound != run.upperBound {
                 new += bytes[run]
                 run = 0..<0
@@ -156,11 +156,11 @@ struct NameShard: Sendable {
     }
 
     private func list(
-        into kept: inout [Kept],
+        into staying: inout [Kept],
         without edits: Span<TableEdits.Edit>,
         of blocks: Span<UInt8>
     ) {
-        kept.removeAll(keepingCapacity: true)
+        staying.removeAll(keepingCapacity: true)
         let own = bytes.span
         let count = nameCount
         names: for index in 0..<count {
@@ -173,7 +173,9 @@ struct NameShard: Sendable {
                 )
                 if NameBlock.block(own, at: start, hasName: name) { continue names }
             }
-            kept.append(Kept(tag: tag, block: start..<start + NameBlock.length(bytes, at: start)))
+            staying.append(
+                Kept(tag: tag, block: start..<start + NameBlock.length(bytes, at: start))
+            )
         }
     }
 }

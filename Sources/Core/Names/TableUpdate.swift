@@ -70,8 +70,8 @@ struct TableUpdate: Sendable {
         levels[level][name, default: Touched()].add(step)
     }
 
-    mutating func note(_ names: [DomainName], _ step: Step?) {
-        for name in names { note(name, step) }
+    mutating func note(_ list: [DomainName], _ step: Step?) {
+        for name in list { note(name, step) }
     }
 
     private struct Touched {

@@ -32,8 +32,8 @@ extension ControlState {
     ) throws -> ControlState {
         let now = Clock.now()
         var objects = SavedObjects()
-        let log = try openLog(configuration.stateDirectory, at: now, into: &objects)
-        let files = try openFiles(configuration.stateDirectory, logger)
+        let log = try StartupFiles.openLog(configuration.stateDirectory, at: now, into: &objects)
+        let files = try StartupFiles.openFiles(configuration.stateDirectory, logger)
         let dns = configuration.dns
         let seed = KernelRandom.uint64()
         let shares = DescriptorShares(limit: Host.descriptorsMax)
@@ -69,53 +69,6 @@ extension ControlState {
             queryLog?.stop()
             throw error
         }
-    }
-
-    private static func openLog(
-        _ directory: String,
-        at now: Moment,
-        into objects: inout SavedObjects
-    ) throws(StartupError) -> RegistryLog {
-        do throws(SystemError) {
-            return try RegistryLog(directory: directory, at: now, into: &objects)
-        } catch  where error.isTryAgain {
-            throw StartupError(
-                "state directory \(directory): already in use by another daemon; stop it or specify "
-                    + "another --state-dir"
-            )
-        } catch  where error.call.hasPrefix("read") {
-            throw StartupError(
-                "state directory \(directory): \(RegistryLog.fileName) is damaged before its end; "
-                    + "restore it or move it away to start empty"
-            )
-        } catch {
-            throw StartupError(
-                "state directory \(directory): \(error); specify a writable directory "
-                    + "with --state-dir"
-            )
-        }
-    }
-
-    private static func openFiles(
-        _ directory: String,
-        _ logger: Logger
-    ) throws(StartupError) -> RewrittenFiles {
-        let files: RewrittenFiles
-        do throws(SystemError) {
-            files = try RewrittenFiles(directory: "\(directory)/files")
-        } catch {
-            throw StartupError(
-                "state directory \(directory): \(error); the original content of containers' files is "
-                    + "kept there, so make it readable"
-            )
-        }
-        for name in files.damaged {
-            logger.error(
-                "cannot read the original content of a container's file; skipping it",
-                metadata: ["record": "\(directory)/files/\(name)"]
-            )
-        }
-        return files
     }
 
     private static func limits(

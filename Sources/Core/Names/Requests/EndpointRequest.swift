@@ -14,7 +14,7 @@ package struct EndpointRequest: Hashable, Sendable {
         case ttl(Int)
     }
 
-    private struct VirtualAddresses: Hashable, Sendable {
+    private struct Addresses: Hashable, Sendable {
         var v4: IPv4Address?
         var v6: IPv6Address?
     }
@@ -24,16 +24,14 @@ package struct EndpointRequest: Hashable, Sendable {
 
     package var network: String
     package var name: String
-    /// `ip`, `ip6`, `findsAddress` or `target` is set.
-    package var ip: IPv4Address?
-    package var ip6: IPv6Address?
+    private var own = Addresses()
     /// Whether to use the addresses that the interfaces of its sandbox or process will get.
     package var findsAddress = false
     /// The name that this one is an alias of.
     package var target: String?
     package var service: String?
     package var serviceID: String?
-    private var virtual = VirtualAddresses()
+    private var virtual = Addresses()
     /// Further names of the service.
     package var aliases: [String]
     /// Further names of this endpoint only.
@@ -58,6 +56,17 @@ package struct EndpointRequest: Hashable, Sendable {
     /// Whether it has a container's id, or ends with a sandbox.
     package var isOfContainer: Bool {
         if case .sandbox = tie { true } else { containerID != nil }
+    }
+
+    /// `ip`, `ip6`, `findsAddress` or `target` is set.
+    package var ip: IPv4Address? {
+        get { own.v4 }
+        set { own.v4 = newValue }
+    }
+
+    package var ip6: IPv6Address? {
+        get { own.v6 }
+        set { own.v6 = newValue }
     }
 
     package var vip: IPv4Address? {
