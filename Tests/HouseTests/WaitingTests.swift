@@ -30,7 +30,7 @@ struct WaitingTests {
         "WorkerInbox": (1, "it waits for an event, without a limit"),
         "SocketOpener": (1, "it waits for an event, without a limit"),
         "JournalWriter": (1, "it waits for an event, with a limit"),
-        "Agent": (3, "an engine announces neither its start, nor its plugins, nor that it hangs"),
+        "Agent": (2, "an engine announces neither its start, nor its plugins, nor that it hangs"),
         "NodeChecks": (1, "the kernel announces neither a listener nor a full disk"),
         "TaskLogs": (2, "it gathers lines into batches"),
         "AgentSteps": (1, "the pause before a failed list is repeated"),

@@ -35,7 +35,6 @@ package final class Agent: Sendable {
     /// Podman asks the package manager about each of its programs for an answer.
     private static let podmanDescribePeriod = Duration.seconds(300)
 
-    private static let pingPeriod = Duration.seconds(10)
     /// An engine that answers nothing for so long is hung.
     private static let hangSeconds: Int64 = 45
 
@@ -136,8 +135,6 @@ package final class Agent: Sendable {
         post(.connected)
         let describing = Task { await describe(by: engine) }
         defer { describing.cancel() }
-        let pinging = Task { await ping(engine) }
-        defer { pinging.cancel() }
         while let event = try await events.next() {
             if case .health(let id) = event { await host.followHealth(of: id, engine) }
             guard let input = try await input(event, engine) else { continue }
@@ -151,37 +148,44 @@ package final class Agent: Sendable {
         lose("the container engine closed its event stream")
     }
 
-    /// A hung engine keeps its connections open, so only a question shows it.
-    private func ping(_ engine: EngineClient) async {
+    /// Follows the engine's plugins and labels, and finds out if it hangs.
+    ///
+    /// A hung engine keeps its connections open. dockerd answers a ping without containerd, but not this question.
+    private func describe(by engine: EngineClient) async {
         let hung = Complaint(
             "the container engine has not answered for \(Self.hangSeconds) s",
-            fix: "systemctl restart \(engine.isPodman ? "podman" : "docker")"
+            fix: "systemctl restart \(engine.isPodman ? "podman" : "containerd docker")"
         )
-        // A hang sends no event; the sleep only throws when the task is cancelled.
-        while (try? await Task.sleep(for: status.isHung ? .seconds(1) : Self.pingPeriod)) != nil {
-            let asked = ContinuousClock.now
-            let reply = try? await http.send(
-                HTTPRequest("GET", "/_ping"),
-                timeoutMilliseconds: Self.hangSeconds * 1_000
-            )
-            // An early failure is no hang: a stopped engine is noticed when its event stream closes.
-            guard reply != nil || asked + .seconds(Self.hangSeconds) <= .now else { continue }
-            shared.withLock { shared in
-                if Task.isCancelled { return }
-                (shared.status.problem, shared.status.isHung) = (
-                    reply == nil ? hung : nil, reply == nil
-                )
-            }
-        }
-    }
-
-    private func describe(by engine: EngineClient) async {
-        let period = engine.isPodman ? Self.podmanDescribePeriod : Self.describePeriod
+        let timeout = Self.hangSeconds * 1_000
+        var describedAt = ContinuousClock.now
         // The sleep only throws when the task is cancelled.
-        while (try? await Task.sleep(for: period)) != nil {
-            // The end of the events tells when the engine is away.
-            guard let description = try? await engine.currentDescription(node) else { continue }
-            shared.withLock { $0.status.description = description }
+        while (try? await Task.sleep(for: status.isHung ? .seconds(1) : Self.describePeriod)) != nil
+        {
+            var description: NodeDescription?
+            var isHung = false
+            do throws(EngineFault) {
+                if engine.isPodman, .now < describedAt + Self.podmanDescribePeriod {
+                    // Any answer will do, and this one is not JSON.
+                    _ = try await engine.get("/_ping", timeoutMilliseconds: timeout)
+                } else {
+                    description = try await engine.currentDescription(
+                        node,
+                        timeoutMilliseconds: timeout
+                    )
+                    describedAt = .now
+                }
+            } catch .lost(.timeout) {
+                isHung = true
+            } catch .lost {
+                // The end of the events tells when the engine is away.
+                continue
+            } catch {}
+            shared.withLock { [description, isHung] shared in
+                if Task.isCancelled { return }
+                shared.status.description = description ?? shared.status.description
+                shared.status.problem = isHung ? hung : nil
+                shared.status.isHung = isHung
+            }
         }
     }
 

@@ -42,8 +42,14 @@ extension EngineClient {
     }
 
     /// Asks again what the node has: plugins are installed, and labels reloaded, while it runs.
-    func currentDescription(_ node: AgentNode) async throws(EngineFault) -> NodeDescription {
-        try await description(try await get("/info"), node)
+    func currentDescription(
+        _ node: AgentNode,
+        timeoutMilliseconds: Int64
+    ) async throws(EngineFault) -> NodeDescription {
+        try await description(
+            try await get("/info", timeoutMilliseconds: timeoutMilliseconds),
+            node
+        )
     }
 
     private func description(

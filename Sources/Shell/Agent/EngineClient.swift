@@ -41,11 +41,15 @@ package struct EngineClient: Sendable {
     /// Nanoseconds since 1970; no container that started before this still runs.
     var startTime: Int64 = 0
     var starts = ProgramStarts()
-    var exposedPorts = ExposedPorts()
+    /// The ports that its tasks' images expose.
+    package internal(set) var exposedPorts = ExposedPorts()
     let networkTurns = NetworkTurns()
 
-    package func get(_ path: String) async throws(EngineFault) -> JSONValue {
-        try await send("GET", path: prefix + path)
+    package func get(
+        _ path: String,
+        timeoutMilliseconds: Int64 = timeoutMilliseconds
+    ) async throws(EngineFault) -> JSONValue {
+        try await send("GET", path: prefix + path, timeoutMilliseconds: timeoutMilliseconds)
     }
 
     /// Sends a request and returns the answer's JSON document; null without one.

@@ -29,7 +29,8 @@ package struct EngineProxy: Sendable {
         }
         let ping = try await get("/_ping").head
         if ping.header("Server")?.hasPrefix("Waggle/") == true { throw .ourselves }
-        let document = try? JSONValue(parsing: try await get("/version").body)
+        let body = try await get("/version").body
+        let document = try? JSONValue(parsing: body)
         func version(_ key: String) -> DockerVersion? {
             document?[key]?.stringValue.flatMap { DockerVersion($0) }
         }
