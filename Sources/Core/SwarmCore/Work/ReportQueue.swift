@@ -4,7 +4,7 @@ import DequeModule
 /// The status of a task for managers.
 package struct TaskReport: Hashable, Sendable {
     package let task: TaskID
-    /// Without a time: only the driver has a calendar.
+    /// Without a new time: only the driver has a calendar.
     package let status: TaskStatus
     /// When the status changed.
     package let since: Moment
@@ -12,6 +12,10 @@ package struct TaskReport: Hashable, Sendable {
     /// The report with the time of its change; `calendar`: the time at `now`.
     package func stamped(_ calendar: Timestamp, at now: Moment) -> TaskStatusReport {
         var status = status
+        // A status from before the daemon's start has the time that was stored with it.
+        if since == .zero, status.time != .zero {
+            return TaskStatusReport(task: task, status: status)
+        }
         let age = now.nanoseconds - min(since.nanoseconds, now.nanoseconds)
         status.time = Timestamp(nanoseconds: calendar.nanoseconds - Int64(clamping: age))
         return TaskStatusReport(task: task, status: status)
