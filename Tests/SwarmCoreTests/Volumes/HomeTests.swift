@@ -96,7 +96,7 @@ struct HomeTests {
         try set(false)
         guard label == nil else {
             #expect(
-                nodes == [] && problems.contains("volume /srv on \(home)") && problems.contains(why)
+                nodes == [] && problems.contains("mount /srv on \(home)") && problems.contains(why)
             )
             #expect(try cluster.nodes(db) == [home])
             return

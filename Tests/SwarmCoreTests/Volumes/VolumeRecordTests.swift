@@ -71,6 +71,19 @@ final class VolumeRecordTests {
         #expect(cluster.listed == "")
     }
 
+    @Test("nothing suggests giving data up until its node has been down for a minute")
+    func silent() throws {
+        for node in all { try cluster.report(nil, from: node) }
+        let db = try cluster.makeDatabase(label: "pinned")
+        let home = try #require(try cluster.nodes(db).first)
+        try cluster.mark(on: home)
+        cluster.disconnect(home)
+        try cluster.pass(seconds: 40)
+        #expect(cluster.problems(db).hasSuffix("that node is down"))
+        try cluster.pass(seconds: 60)
+        #expect(cluster.problems(db).contains("--no-copy"))
+    }
+
     @Test(
         "a first task goes to a volume that exists, and a pinned one waits if there are several",
         arguments: 0...2

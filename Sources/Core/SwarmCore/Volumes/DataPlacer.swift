@@ -251,8 +251,9 @@ struct DataPlacer {
     }
 
     static func waiting(for records: [VolumeRecord], _ why: String) -> Verdict {
+        let noun = records.allSatisfy(\.name.isVolumeName) ? "volume" : "mount"
         let subject =
-            (records.count == 1 ? "volume " : "volumes ")
+            (records.count == 1 ? "\(noun) " : "\(noun)s ")
             + records.map(\.name).joined(separator: ", ")
         return .wait(.waitsForHome, "waiting for its \(subject) on \(records[0].hostname): \(why)")
     }
@@ -292,7 +293,15 @@ struct DataPlacer {
         }
         let state = nodes.loads[node].node.value
         if state.status.state == .down {
-            return mustWait ? waiting("that node is down", isGone: true) : nil
+            guard mustWait else { return nil }
+            let limit = state.stateSince.advanced(by: Shortfall.patience)
+            if limit <= turn.time { return waiting("that node is down", isGone: true) }
+            // A node that has only just fallen silent is probably busy or rebooting.
+            turn.wait(until: limit)
+            return Self.waiting(
+                for: needs.map { turn.state.record(of: $0.mount.name, on: id) },
+                "that node is down"
+            )
         }
         let lacks = turn.state.lacks(of: id, for: task.value.serviceSlot)
         if lacks.isEmpty {
