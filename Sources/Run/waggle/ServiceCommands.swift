@@ -56,7 +56,13 @@ struct RebalanceCommand: AsyncParsableCommand {
         let query = service.map { [APIRequest.Parameter("service", $0)] } ?? []
         let response = try await daemon.send("POST", ["swarm", "rebalance"], query: query)
         try daemon.print(response, asJSON: json.json) { document in
-            (document["services"]?.arrayValue ?? []).map { Table.cell($0) }.joined(separator: "\n")
+            let names = (document["services"]?.arrayValue ?? []).map { Table.cell($0) }
+            if !names.isEmpty {
+                Console.complain(
+                    "note: tasks move one by one, which takes a while; see 'docker service ps'"
+                )
+            }
+            return names.joined(separator: "\n")
         }
     }
 }
