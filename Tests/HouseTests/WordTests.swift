@@ -18,6 +18,22 @@ struct WordTests {
         #expect(files.keys.sorted() == [], "add the key to InternalLabel")
     }
 
+    @Test("only TaskCondition reads the words of a task's error")
+    func errorWords() {
+        let readings = [
+            "error.hasPrefix(", "error.hasSuffix(", "error.contains(", "problem.hasPrefix(",
+            "problem.hasSuffix(", "problem.contains(", "== SwarmTask.paused", "!= SwarmTask.paused",
+        ]
+        let files = Repository.sources.filter { path, text in
+            ["Core", "Wire", "Run/Daemon", "Run/Routes"].contains {
+                path.hasPrefix("Sources/\($0)/")
+            }
+                && !path.contains("/Legacy/")
+                && readings.contains { text.firstRange(of: $0) != nil }
+        }
+        #expect(files.keys.sorted() == [], "add a case to TaskCondition")
+    }
+
     @Test(
         "a marker of unfinished work is found",
         arguments: ["// TODO later", "/* FIXME: x */", "// XXX", #"let a = "TODO""#]

@@ -24,7 +24,7 @@ struct ProjectTests {
         let expected = [
             "deploys", "failed deploys", "interrupted deploys", "take-overs", "failed take-overs",
             "different folders",
-            "second writers", "refused scalings", "refused containers",
+            "second writers", "refused scalings", "refused containers", "agreements", "releases",
         ]
         for name in expected { #expect(figures[name] ?? 0 > 0, "\(name)") }
     }
@@ -100,6 +100,7 @@ struct ProjectTests {
         arguments: [
             (SwarmDefect.uncomparedFolder, "without rows", 1),
             (.uncheckedScale, "second writer", 1), (.uncheckedStart, "second writer", 1),
+            (.hopefulDeploy, "for done beside", 1), (.unorderedStart, "is released before", 1),
         ]
     )
     func planted(defect: SwarmDefect, text: String, seed: Int) {

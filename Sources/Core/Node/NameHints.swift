@@ -73,6 +73,9 @@ package struct NameHints: Sendable {
         let matches = known.filter { $0.names.contains { $0.lowercased() == name } }
         if let near = matches.first(where: isShared) { return tasks(of: near) }
         guard isMissing, !others.contains(name) else { return [] }
+        if name == AskedName.host {
+            return ["only Docker Desktop defines this name; \(AskedName.hostAdvice(service: nil))"]
+        }
         if let far = matches.first {
             let own = matches.filter { $0.service == far.service && $0.network != "" }.map(
                 \.network
@@ -119,20 +122,42 @@ package struct NameHints: Sendable {
             ? ["\(name) has no SRV records; add a label such as waggle.port.http=80"] : []
     }
 
-    /// Why a service has no healthy task; empty if it has one.
-    private func tasks(of service: Known) -> [String] {
-        guard let all = state?.tasks(of: service.service),
-            !all.contains(where: { $0.observed == .running })
-        else { return [] }
-        let start = "the service \(service.serviceName) has no healthy task"
-        let newest = all.sorted { $0.meta.createdAt > $1.meta.createdAt }
-        guard let task = newest.first(where: { $0.problem != "" }) ?? newest.first else {
-            return [start]
+    /// Why a service has no healthy task, or which of its tasks are paused or unhealthy.
+    private func tasks(of known: Known) -> [String] {
+        guard let state, let service = state.service(known.service) else { return [] }
+        let slots = ServiceStatus(service, in: state).slots
+        let hasHealthy = state.tasks(of: service.id).contains {
+            SlotStatus($0, in: state) == .healthy
         }
-        let why =
-            task.observed == .starting && task.problem == ""
-            ? "has not passed its health check yet"
-            : "is \(task.observed.name)" + (task.problem == "" ? "" : ": \(task.problem)")
-        return ["\(start); \(service.serviceName).\(task.slot) \(why)"]
+        let why = slots.lazy.compactMap { slot in
+            Self.words(for: slot, of: service, hasHealthy: hasHealthy).map { "\(slot.name) \($0)" }
+        }.first
+        let start = hasHealthy ? nil : "the service \(service.name) has no healthy task"
+        let line = [start, why].compactMap(\.self).joined(separator: "; ")
+        return line == "" ? [] : [line]
+    }
+
+    private static func words(
+        for slot: ServiceStatus.Slot,
+        of service: Service,
+        hasHealthy: Bool
+    ) -> String? {
+        let detail = slot.lastProblem == "" ? "" : ": \(slot.lastProblem)"
+        switch slot.status {
+        case .healthy: return nil
+        case .paused: return "is paused"
+        case .unhealthy: return "fails its health check"
+        case _ where hasHealthy: return nil
+        case .starting:
+            return SlotStatus.slowStart(hasHealthCheck: service.spec.task.container?.hasHealthCheck)
+                + " yet"
+        case .waiting: return "is pending" + detail
+        case .restarting: return "is restarting" + detail
+        case .stopping: return "is stopping"
+        case .lost: return "is on a node that is down"
+        case .completed: return "has completed"
+        case .failed: return "has failed" + detail
+        case .stopped: return "was stopped"
+        }
     }
 }

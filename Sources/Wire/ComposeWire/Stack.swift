@@ -19,6 +19,8 @@ package struct Stack: Sendable {
         package var folders: [String] = []
         /// How long Compose would wait for its first healthy check.
         package var checkSeconds = 0
+        /// Nil if its image, which this node lacks, may have one.
+        package var hasHealthCheck: Bool?
     }
 
     package let services: [Service]

@@ -100,14 +100,40 @@ extension SwarmOverview {
 extension SwarmTask {
     /// A container that runs is only `starting` until its first health check passes.
     var shownProblem: String {
-        problem == "" && observed == .starting
-            ? "it is starting, and has not passed a health check yet" : problem
+        guard problem == "", observed == .starting else { return problem }
+        return template.value.spec.container?.hasHealthCheck == true
+            ? "it is starting, and has not passed a health check yet" : "it is starting"
     }
 }
 
-extension PortConfig {
-    /// Such as `8080:80/tcp`.
-    var shown: String {
-        "\(published == 0 ? "" : "\(published):")\(target)/\(transport)\(mode == .host ? " (host)" : "")"
+extension Service {
+    private static let shownPortsMax = 20
+
+    /// Such as `8080:80/tcp` and `127.0.0.1:7000-7009:7000-7009/udp (host)`.
+    var shownPorts: [String] {
+        var runs: [(first: PortConfig, count: UInt32, address: String)] = []
+        for port in endpoint?.ports ?? [] {
+            let address =
+                spec.annotations.labels[ServiceLabel.publishPrefix + "\(port.published)"].map {
+                    "\($0):"
+                } ?? ""
+            if let (first, count, known) = runs.last,
+                (first.transport, first.mode, known) == (port.transport, port.mode, address),
+                (first.published &+ count, first.target &+ count) == (port.published, port.target)
+            {
+                runs[runs.count - 1].count += 1
+            } else {
+                runs.append((port, 1, address))
+            }
+        }
+        let texts = runs.prefix(Self.shownPortsMax).map { port, count, address in
+            func range(_ first: UInt32) -> String {
+                count == 1 ? "\(first)" : "\(first)-\(first &+ count &- 1)"
+            }
+            let published = port.published == 0 ? "" : "\(address)\(range(port.published)):"
+            return
+                "\(published)\(range(port.target))/\(port.transport)\(port.mode == .host ? " (host)" : "")"
+        }
+        return texts + (runs.count > texts.count ? ["and \(runs.count - texts.count) more"] : [])
     }
 }

@@ -103,8 +103,7 @@ package struct SwarmOverview {
             }
         }
         let current = tasks.count {
-            $0.observed == .running && !$0.isLost(in: state)
-                && $0.template.value.spec == service.spec.task
+            SlotStatus($0, in: state) == .healthy && $0.template.value.spec == service.spec.task
         }
         return [
             "name": .string(service.name),
@@ -120,7 +119,7 @@ package struct SwarmOverview {
                         !$0.isRunning && $0.lastRun?.hasFailed == true
                     } == true
             ),
-            "ports": .strings((service.endpoint?.ports ?? []).prefix(20).map(\.shown)),
+            "ports": .strings(service.shownPorts),
             "update": service.updateStatus.map { status -> JSONValue in
                 [
                     "state": .string(status.state.words), "message": .string(status.message),
@@ -142,7 +141,7 @@ package struct SwarmOverview {
                     [
                         "task": .string(task.displayName),
                         "state": .string(
-                            task.isLive && task.node.flatMap(state.node)?.status.state == .down
+                            task.isLive && SlotStatus(task, in: state) == .lost
                                 ? "lost" : task.observed.name
                         ),
                         "reason": .string(reason), "name": .string(name(of: task)),

@@ -195,6 +195,9 @@ extension SwarmWorld {
             manager.leader?.handle(.keyBytes(keyBytes()), at: now)
         }
         while case .propose(let commands, let time)? = manager.leader?.next() {
+            if manager.told == manager.store.state.applied {
+                checkReleases(commands, in: manager.store.state)
+            }
             propose(commands, .leader, at: time, by: manager)
         }
     }

@@ -77,6 +77,10 @@ enum SwarmDefect {
     case unconfirmedSource
     /// A take-over takes all folders for equal.
     case uncomparedFolder
+    /// A deploy takes a service that waits for one that runs.
+    case hopefulDeploy
+    /// The leader does not see what a service depends on.
+    case unorderedStart
     /// `waggle project start` takes each service for named.
     case unnamedStart
     /// `down --volumes` ignores the Compose file.

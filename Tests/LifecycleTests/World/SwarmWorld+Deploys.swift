@@ -97,14 +97,14 @@ extension SwarmWorld {
             write(deploy.specs.filter { !busy.contains($0.annotations.name) }, deploy, then: then)
         case .finish(let end): send(state.commands(toFinish: end), deploy, then: then)
         case .watch:
-            let time = time(at: deploy.manager)
-            then(
-                .watched(
-                    Dictionary(state.rollouts(ofStack: "shop", at: time).map { ($0.name, $1) }) {
-                        $1
-                    }
-                )
-            )
+            var rollouts: [String: Rollout] = [:]
+            for (service, found) in state.rollouts(ofStack: "shop", at: time(at: deploy.manager)) {
+                let isFaked = plan.defect == .hopefulDeploy && found.phase == .waiting
+                let rollout = isFaked ? Rollout(phase: .running) : found
+                checkReaders(of: service, rollout, in: state, at: time(at: deploy.manager))
+                rollouts[service.name] = rollout
+            }
+            then(.watched(rollouts))
         }
     }
 

@@ -95,6 +95,9 @@ extension SwarmWorld {
         all[3].task.restart = RestartPolicy()
         all[3].task.restart?.condition = .none
         for index in all.indices {
+            if plan.defect == .unorderedStart {
+                all[index].annotations.labels[ServiceLabel.after] = nil
+            }
             all[index].annotations.labels["com.docker.stack.namespace"] = "shop"
             all[index].annotations.labels[ServiceLabel.projectNode] = "\(node)"
             all[index].annotations.labels[ServiceLabel.projectFolder] = folder

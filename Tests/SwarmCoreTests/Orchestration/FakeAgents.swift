@@ -11,6 +11,8 @@ struct FakeAgents {
     var away: Set<NodeID> = []
     /// Slots whose first task of an update fails at its start.
     var failsFirst: Set<UInt64> = []
+    /// Whether the reports say that a task has a container.
+    var hasContainers = false
 
     /// The live tasks at `version`; most steps change nothing, and listing them is slow.
     private var live: [LiveTask] = []
@@ -47,7 +49,12 @@ struct FakeAgents {
         var commands: [Command] = []
         for each in live where !away.contains(each.node) {
             guard let next = next(of: each, at: time) else { continue }
-            commands.append(.report(each.task.id, each.node, TaskStatus(state: next)))
+            var status = TaskStatus(state: next)
+            if hasContainers, next >= .starting, next != .rejected {
+                status.container = ContainerStatus()
+                status.container?.pid = next.isTerminal ? 0 : 1
+            }
+            commands.append(.report(each.task.id, each.node, status))
         }
         return commands
     }

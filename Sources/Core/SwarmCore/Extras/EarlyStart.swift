@@ -32,8 +32,3 @@ extension Assignment {
         )
     }
 }
-
-extension SwarmTask {
-    /// Whether its container is unhealthy, and goes on running.
-    var isKeptUnhealthy: Bool { isLive && status.error.hasPrefix(Self.unhealthy) }
-}

@@ -14,6 +14,7 @@ package struct ScheduledJob {
     private let runs: [Shared<SwarmTask>]
     /// Those of the current run.
     private let places: [TaskSlot]
+    private let state: ClusterState
     /// Whether a task of the last run is still to run or to end.
     package let isRunning: Bool
 
@@ -35,16 +36,10 @@ package struct ScheduledJob {
         }
         let rows = state.sharedTasks(of: service.id).filter { $0.value.jobIteration == iteration }
         places = TaskSlot.places(rows, byNode: mode.isByNode)
-        let rule = RestartRule(service.spec)
-        // No other node can take over the task of a global job.
-        let open = places.filter { place in
-            let node = place.node.flatMap { state.find($0)?.value }
-            let isServed = node.map { $0.status.state != .down && $0.spec.availability == .active }
-            return !rule.isOver(place) && (!mode.isByNode || isServed == true)
-        }
-        var isUnfinished = !open.isEmpty
-        if case .replicatedJob(_, let total) = mode, places.count < total { isUnfinished = true }
-        isRunning = iteration.raw >= Self.firstIteration && isUnfinished
+        self.state = state
+        isRunning =
+            iteration.raw >= Self.firstIteration
+            && ServiceStatus(service, places: places, in: state).hasOpenRun
     }
 
     /// Nil if no run has started since the job was deployed or changed.
@@ -64,7 +59,10 @@ package struct ScheduledJob {
             ? TaskSlot.places(rows, byNode: service.spec.mode == .globalJob) : places
         return (
             calendar.date(at: start),
-            !isRunning && places.contains { $0.tasks.last?.value.observed != .complete }
+            !isRunning
+                && ServiceStatus(service, places: places, in: state).slots.contains {
+                    $0.status != .completed
+                }
         )
     }
 

@@ -26,21 +26,7 @@ extension Annotations {
 extension ClusterState {
     /// What the service's new tasks wait for; nil if they may start.
     package func obstacle(to service: Service) -> String? {
-        service.conditions.lazy.compactMap { name, isStartEnough -> String? in
-            guard let other = self.service(named: name) else {
-                return "waiting for \(name) to be created"
-            }
-            if isStartEnough { return hasStarted(other) ? nil : "waiting for \(name) to start" }
-            if other.spec.mode?.isJob == true {
-                return isComplete(other) ? nil : "waiting for the job \(name) to complete"
-            }
-            let isUp = sharedTasks(of: other.id).contains { task in
-                task.value.observed == .running && task.value.desired == .running
-                    && other.keeps(task.value.template)
-                    && task.value.node.flatMap { find($0) }?.value.status.state != .down
-            }
-            return isUp ? nil : "waiting for \(name) to have a healthy task"
-        }.first
+        Dependencies(self).awaited(by: service, for: .newVersion)?.text
     }
 
     /// When a deploy that changed a service at `start` has probably sent all its changes.
@@ -66,22 +52,6 @@ extension ClusterState {
         return start.endOfDeploy(after: last)
     }
 
-    /// Whether a container of the current spec has started; it may be unhealthy, or have exited.
-    private func hasStarted(_ service: Service) -> Bool {
-        sharedTasks(of: service.id).contains {
-            $0.value.hasStarted && service.keeps($0.value.template)
-        }
-    }
-
-    private func isComplete(_ job: Service) -> Bool {
-        let iteration = job.jobStatus?.iteration ?? .zero
-        let rows = sharedTasks(of: job.id).filter { $0.value.jobIteration ?? .zero == iteration }
-        let places = TaskSlot.places(rows, byNode: job.spec.mode == .globalJob)
-        let complete = places.count { $0.tasks.last?.value.observed == .complete }
-        if case .replicatedJob(_, let total)? = job.spec.mode { return complete >= total }
-        return complete > 0 && complete == places.count
-    }
-
     /// The names by which a service would wait for itself; nil if it would not.
     package func cycle(through own: Annotations) -> [String]? {
         var (seen, open) = (Set<String>(), own.dependencies.map { [own.name, $0] })
@@ -95,7 +65,7 @@ extension ClusterState {
 }
 
 extension Scheduler {
-    /// Keeps a service's first tasks pending while it waits for others; replacements never wait.
+    /// Keeps a service's first tasks pending while it waits for others; `ServicePlan` holds the later ones.
     mutating func hold(_ id: ServiceID, _ turn: inout Turn) {
         let missing = missingNode(&turn)
         guard let service = turn.state.find(id)?.value, let number = services.place(of: id),

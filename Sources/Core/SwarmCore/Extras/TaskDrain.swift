@@ -71,8 +71,7 @@ extension ClusterState {
             ), time > 0
         else { return nil }
         let hasOther = sharedTasks(of: service.id).contains {
-            $0.value.observed == .running && $0.value.desired == .running
-                && !$0.value.isLost(in: self)
+            SlotStatus($0.value, in: self) == .healthy
         }
         return hasOther && !service.isPendingDelete ? time : nil
     }

@@ -1,7 +1,16 @@
-/// The names whose failed queries a node reports: `SERVICE` from any task, and `STACK/ALIAS` from that stack's.
+/// The names whose failed queries a node reports: `SERVICE` from any task, and `STACK/ALIAS` from that stack's and from projects'.
 package enum AskedName {
     /// An eighth of a `Welcome`.
     fileprivate static let listBytesMax = 128 << 10
+
+    /// Docker Desktop's name for the machine, which every node reports.
+    package static let host = "host.docker.internal"
+
+    /// How to define `host`; `service`: the name of one that is in no stack.
+    package static func hostAdvice(service: String?) -> String {
+        service.map { "run 'docker service update --host-add \(host):host-gateway \($0)'" }
+            ?? "add extra_hosts: [\"\(host):host-gateway\"] to the service, and deploy"
+    }
 
     /// The entries that a task of this stack may mean by a name.
     package static func keys(of name: String, in stack: String) -> [String] {

@@ -31,166 +31,199 @@ package struct Rollout: Hashable, Sendable {
 }
 
 extension ClusterState {
-    func rollout(of service: Service, at time: Timestamp) -> Rollout {
-        var shortfalls = ServiceJudge(state: self, time: time)
-        return RolloutJudge(state: self, service: service, time: time).rollout(&shortfalls)
-    }
-
     /// The services of a stack by name, at the swarm's time.
     package func rollouts(
         ofStack stack: String,
         at time: Timestamp
     ) -> [(service: Service, rollout: Rollout)] {
-        var shortfalls = ServiceJudge(state: withVolumeRecords, time: time)
+        var shortfalls = Shortfalls(state: withVolumeRecords, time: time)
         let own = allServices.filter { $0.spec.annotations.stack == stack && !$0.isPendingDelete }
         return own.sorted { $0.name < $1.name }.map {
-            ($0, RolloutJudge(state: self, service: $0, time: time).rollout(&shortfalls))
+            ($0, Rollout(ServiceStatus($0, in: shortfalls.state), &shortfalls))
         }
     }
 }
 
-private struct RolloutJudge {
-    /// How long a task has to run before it counts, as for `docker service create`.
-    private static let steady = Duration.seconds(5)
-
-    let state: ClusterState
-    let service: Service
-    let time: Timestamp
-
-    private var rule: RestartRule { RestartRule(service.spec) }
-
-    func rollout(_ shortfalls: inout ServiceJudge) -> Rollout {
-        guard let mode = service.spec.mode,
-            service.spec.annotations.labels[ServiceLabel.schedule] == nil
-        else { return Rollout(phase: .idle) }
-        if let notice = service.stopNotice { return Rollout(phase: .failed, detail: notice) }
-        let rows = state.sharedTasks(of: service.id)
-        let hasEndedElsewhere = mode.isByNode && state.hasEndedBeforeTakeOver(service)
-        let places = state.currentSlots(of: service).filter { place in
-            if hasEndedElsewhere { return rule.isOver(place) }
-            return place.node.map { state.node($0).map(PlacementCheck(service.spec).takes) == true }
-                ?? true
+/// A deploy waits while anything is under way, and fails as soon as waiting cannot help.
+///
+/// That is at once for a slot that has ended, is unhealthy or is paused, and for a task that waits for
+/// the operator. Any other wait ends when `Shortfalls` lists it, a minute after the deploy at the earliest.
+extension Rollout {
+    init(_ status: ServiceStatus, _ shortfalls: inout Shortfalls) {
+        let (service, state, time) = (status.service, status.state, shortfalls.time)
+        guard service.spec.mode != nil, !status.isScheduled else {
+            self.init(phase: .idle)
+            return
         }
-        var parts = failedUpdate + places.map(rollout)
-        if !isComplete(slots: places.count) {
+        if let notice = service.stopNotice {
+            self.init(phase: .failed, detail: notice)
+            return
+        }
+        let hasEndedElsewhere = status.isByNode && state.hasEndedBeforeTakeOver(service)
+        let slots = status.slots.filter {
+            hasEndedElsewhere ? $0.status.isOver : $0.presence == .expected
+        }
+        self = Self.progress(of: slots, in: status, at: time)
+        if phase == .waiting, let decision = status.awaitedDecision(at: time) {
+            self = Rollout(
+                phase: .failed,
+                detail: [decision.detail, decision.fix].compactMap(\.self).joined(separator: "; ")
+            )
+        }
+        // Until then, a shortfall may be one that this deploy is about to end.
+        if phase == .waiting, shortfalls.isLong(since: status.changedAt),
+            !slots.contains(where: { status.isProvingItself($0, at: time) })
+        {
+            let listed = shortfalls.lacks(of: status).first.map {
+                "\($0.cause); \($0.fix(for: service))"
+            }
+            let successor = slots.lazy.compactMap(status.failedSuccessor).first.map {
+                "its old task still runs, since the new one fails: \($0.problem)"
+            }
+            let nowhere =
+                slots.isEmpty && status.isByNode ? "no active node fits its constraints" : nil
+            if let text = listed ?? successor ?? nowhere {
+                self = Rollout(phase: .failed, detail: text)
+            }
+        }
+        hasEnded = slots.contains(where: \.status.isOver)
+        nodes = Set(slots.compactMap { $0.task.value.node.flatMap(state.node)?.callName }).sorted()
+        let homes = state.slotsWithData(of: service.name).filter {
+            $0.slot <= service.spec.replicaCount
+        }
+        .flatMap(state.pinnedHomes).filter { $0.record.mark.kind != .remote }
+        neededNodes = Set(
+            homes.map(\.record.hostname)
+                + [service.spec.tiedNode].compactMap { $0.map(state.hostname) }
+        ).sorted()
+    }
+
+    private static func progress(
+        of slots: [ServiceStatus.Slot],
+        in status: ServiceStatus,
+        at time: Timestamp
+    ) -> Rollout {
+        let service = status.service
+        lazy var updating = status.state.obstacle(to: service) ?? "updating"
+        var parts = failedUpdate(of: status)
+        for slot in slots {
+            let fits =
+                !slot.task.value.isLive
+                || slot.task.value.node.flatMap(status.state.node).map(status.placement.fits)
+                    != false
+            parts.append(
+                fits && status.isCurrent(slot.task)
+                    ? Rollout(slot, in: status, at: time)
+                    : Rollout(phase: .waiting, detail: updating)
+            )
+        }
+        if status.isByNode ? slots.isEmpty : slots.count != service.spec.slotCount {
             parts.append(
                 Rollout(phase: .waiting, detail: service.reason?.text ?? "planning its tasks")
             )
         }
-        if let other = state.awaitedAfterStop(by: service), !state.isAtRest(service) {
-            parts = [Rollout(phase: .waiting, detail: "waiting for \(other)")]
+        if let other = Dependencies(status.state).awaited(by: service, for: .resumption),
+            !status.isAtRest
+        {
+            parts = [Rollout(phase: .waiting, detail: other.text)]
         }
-        if rows.contains(where: isStopping) {
+        if status.isStoppingOldTask {
             parts.append(Rollout(phase: .waiting, detail: "stopping an old task"))
         }
-        var all =
-            Rollout.Phase.allCases.lazy.compactMap { phase in parts.first { $0.phase == phase } }
-            .first ?? Rollout(phase: .idle)
-        // Until then, a shortfall may be one that this deploy is about to end.
-        let limit = max(
-            service.history?.writtenAt ?? service.meta.updatedAt,
-            service.history?.resumedAt ?? .zero
-        ).advanced(
-            by: Shortfall.patience
-        )
-        if all.phase == .waiting, limit <= time, !places.contains(where: isProvingItself) {
-            let listed = shortfalls.shortfalls(of: service.name).first.map {
-                String($0.text.dropFirst(service.name.count + 2))
-            }
-            let nowhere =
-                places.isEmpty && mode.isByNode ? "no active node fits its constraints" : nil
-            if let text = listed ?? places.compactMap(failedSuccessor).first ?? nowhere {
-                all = Rollout(phase: .failed, detail: text)
-            }
-        }
-        all.hasEnded = places.contains(where: rule.isOver)
-        all.nodes = Set(
-            places.compactMap { $0.tasks.last?.value.node.flatMap(state.node)?.callName }
-        ).sorted()
-        let homes = state.slotsWithData(of: service.name).filter {
-            $0.slot <= service.spec.replicaCount
-        }.flatMap(state.pinnedHomes).filter { $0.record.mark.kind != .remote }
-        all.neededNodes = Set(
-            homes.map(\.record.hostname)
-                + [service.spec.tiedNode].compactMap { $0.map(state.hostname) }
-        ).sorted()
-        return all
+        return Phase.allCases.compactMap { phase in parts.first { $0.phase == phase } }.first
+            ?? Rollout(phase: .idle)
     }
 
-    private func isComplete(slots: Int) -> Bool {
-        switch service.spec.mode {
-        case .replicated(let count), .replicatedJob(_, let count): slots == count
-        default: slots > 0
-        }
-    }
-
-    private var failedUpdate: [Rollout] {
-        guard let status = service.updateStatus,
-            [.paused, .rollbackStarted, .rollbackPaused, .rollbackCompleted].contains(status.state)
+    private static func failedUpdate(of status: ServiceStatus) -> [Rollout] {
+        guard let update = status.service.updateStatus,
+            [.paused, .rollbackStarted, .rollbackPaused, .rollbackCompleted].contains(update.state)
         else { return [] }
-        let last = state.tasks(of: service.id).filter(\.hasEndedByItself).max {
+        let last = status.state.tasks(of: status.service.id).filter(\.hasEndedByItself).max {
             $0.meta.createdAt < $1.meta.createdAt
         }
         return [
-            Rollout(phase: .failed, detail: status.message + (last.map { ": \($0.problem)" } ?? ""))
+            Rollout(phase: .failed, detail: update.message + (last.map { ": \($0.problem)" } ?? ""))
         ]
     }
 
-    /// The service is not short while its old task runs, but the deploy has not arrived.
-    private func failedSuccessor(in place: TaskSlot) -> String? {
-        guard let old = place.standing.first, !service.keeps(old.value.template),
-            let new = place.tasks.last(where: {
-                $0.value.hasEndedByItself && $0.value.meta.createdAt > old.value.meta.createdAt
-            }), service.keeps(new.value.template)
-        else { return nil }
-        return "its old task still runs, since the new one fails: \(new.value.problem)"
-    }
-
-    private func isStopping(_ task: Shared<SwarmTask>) -> Bool {
-        task.value.observed == .running && !task.value.isLost(in: state)
-            && (task.value.desired >= .shutdown || !service.keeps(task.value.template))
-    }
-
-    private func rollout(of place: TaskSlot) -> Rollout {
-        guard let task = place.tasks.last?.value, service.keeps(task.template),
-            !task.isLive
-                || task.node.flatMap(state.node).map(PlacementCheck(service.spec).fits) != false
-        else { return Rollout(phase: .waiting, detail: state.obstacle(to: service) ?? "updating") }
-        if rule.isOver(place) {
-            return task.observed == .complete
-                ? Rollout(phase: .completed) : Rollout(phase: .failed, detail: task.problem)
-        }
-        if task.isKeptUnhealthy { return Rollout(phase: .failed, detail: task.problem) }
-        if task.observed == .running, task.isStanding, !task.isLost(in: state) {
-            if rule.isJob || isProvingItself(place) {
-                return Rollout(phase: .waiting, detail: "started")
+    /// The part of one slot whose newest task has the current spec.
+    private init(_ slot: ServiceStatus.Slot, in status: ServiceStatus, at time: Timestamp) {
+        let task = slot.task.value
+        switch slot.status {
+        case .completed: self.init(phase: .completed)
+        case .failed, .unhealthy: self.init(phase: .failed, detail: slot.problem)
+        case .stopped: self.init(phase: .failed, detail: status.stopText(of: slot))
+        case .paused:
+            let trouble = status.trouble(ofPaused: task)
+            self.init(phase: .failed, detail: "\(trouble.detail); \(trouble.fix ?? "")")
+        case .healthy:
+            let isWaiting = status.rule.isJob || status.isProvingItself(slot, at: time)
+            self.init(phase: isWaiting ? .waiting : .running, detail: isWaiting ? "started" : "")
+        case .waiting, .starting, .restarting, .stopping, .lost:
+            let ended = task.restarts > 0 || !task.isLive ? slot.lastEnded?.value : nil
+            let again = ended.map {
+                "restarting after: \($0.problem == "" ? "exit code 0" : $0.problem)"
             }
-            return Rollout(phase: .running)
+            self.init(
+                phase: .waiting,
+                detail: again ?? (slot.problem == "" ? "starting" : slot.problem)
+            )
+            if slot.status == .starting, let start = task.time(since: .starting) {
+                startingSeconds = time.duration(since: start).components.seconds
+            }
         }
-        let ended =
-            task.restarts > 0 || !task.isLive
-            ? place.tasks.last { $0.value.hasEndedByItself }?.value : nil
-        let again = ended.map {
-            "restarting after: \($0.problem == "" ? "exit code 0" : $0.problem)"
-        }
-        var waiting = Rollout(
-            phase: .waiting,
-            detail: again ?? (task.problem == "" ? "starting" : task.problem)
+    }
+}
+
+extension ServiceStatus {
+    /// In this time the leader corrects a reason that a deploy has just made wrong.
+    private static let reactionTime = Duration.seconds(5)
+
+    /// When it was last deployed or started.
+    fileprivate var changedAt: Timestamp {
+        max(
+            service.history?.writtenAt ?? service.meta.updatedAt,
+            service.history?.resumedAt ?? .zero
         )
-        // With a problem, it waits for something else than its check.
-        if task.observed == .starting, task.problem == "", let start = task.time(since: .starting) {
-            waiting.startingSeconds = time.duration(since: start).components.seconds
-        }
-        return waiting
     }
 
-    /// Whether a task runs, but not yet clearly longer than one that has failed before it.
-    private func isProvingItself(_ place: TaskSlot) -> Bool {
-        guard let task = place.tasks.last?.value, task.observed == .running else { return false }
-        let before =
-            task.restarts > 0
-            ? place.tasks.dropLast().last.map(rule.time(running:)) ?? .zero : .zero
-        let needed = Self.steady + (before < RestartRule.provenAfter ? before : .zero)
-        return time < (task.time(since: .running) ?? .zero).advanced(by: needed)
+    /// What its tasks wait for that only the operator can change; the detail or the fix has the command.
+    func awaitedDecision(at time: Timestamp) -> Trouble? {
+        guard max(changedAt, service.meta.updatedAt).advanced(by: Self.reactionTime) <= time else {
+            return nil
+        }
+        let nodes = state.allNodes
+        let isUnfit =
+            slots.isEmpty && isByNode || slots.contains { $0.status == .waiting(.placement) }
+        if isUnfit, nodes.allSatisfy({ $0.description != nil && !placement.fits($0) }) {
+            return Trouble(
+                .unplaced,
+                slots.lazy.compactMap(reason).first?.text ?? "no node fits its constraints",
+                fix:
+                    "correct its constraints, or label a node with 'docker node update --label-add KEY=VALUE NODE'"
+            )
+        }
+        for slot in slots where slot.since.advanced(by: Self.reactionTime) <= time {
+            if slot.status == .waiting(.data), let reason = reason(of: slot), reason.needsOperator {
+                return Trouble(.data, reason.text)
+            }
+            if slot.status == .waiting(.order),
+                let name = Dependencies(state).awaited(by: service, for: .newVersion)?.name,
+                let notice = state.service(named: name)?.stopNotice
+            {
+                return Trouble(.order, notice)
+            }
+        }
+        return nil
+    }
+}
+
+extension ServiceSpec {
+    /// The numbered slots that it should have.
+    fileprivate var slotCount: Int {
+        switch mode {
+        case .replicated(let count), .replicatedJob(_, let count): Int(clamping: count)
+        default: 0
+        }
     }
 }

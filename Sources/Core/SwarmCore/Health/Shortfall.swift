@@ -6,7 +6,7 @@ package struct Shortfall: Hashable, Sendable {
         case crashing
         /// Nodes cannot prepare the tasks, as without their image.
         case rejected
-        /// A task has failed, and its restart policy allows no other.
+        /// A task has failed or a server has exited, and its restart policy allows no other.
         case stopped
         /// A task fails its health check, and goes on running.
         case unhealthy
@@ -57,15 +57,11 @@ package struct Shortfall: Hashable, Sendable {
 extension ClusterState {
     /// Compares what was asked with what runs, at the swarm's time.
     package func shortfalls(at time: Timestamp) -> [Shortfall] {
-        var judge = ServiceJudge(state: withVolumeRecords, time: time)
+        var shortfalls = Shortfalls(state: withVolumeRecords, time: time)
         let services = allServices.filter { !$0.isPendingDelete }.sorted { $0.name < $1.name }
         let reports = reportsOfServices
         return downNodes(at: time)
-            + services.flatMap { service in
-                let serving = ServingJudge(state: judge.state, service: service, time: time)
-                return serving.shortfalls(beside: judge.shortfalls(of: service.name))
-                    + serving.shortfalls(of: reports[service.id] ?? [])
-            }
+            + services.flatMap { shortfalls.all(of: $0, reports: reports[$0.id] ?? []) }
     }
 
     /// A drained node may be switched off.

@@ -105,7 +105,19 @@ extension ServicePlan {
             let limit = row.value.desiredAt.advanced(by: service.stopLimit)
             guard limit <= time else { return wait(until: limit) }
         }
+        if keepsOrder(task) {
+            // By the time that it is prepared, its node has reported the other tasks that a reboot has ended.
+            guard task.value.observed >= .ready else { return }
+            if Dependencies(state).holds(task.value, of: service, at: time) {
+                return wait(until: time.advanced(by: .milliseconds(250)))
+            }
+        }
         propose(.setDesired(task.id, goal))
+    }
+
+    /// Whether a task replaces another of a project's service that depends on others.
+    private func keepsOrder(_ task: Shared<SwarmTask>) -> Bool {
+        task.value.cause != .updated && Dependencies.ordersReplacements(of: service)
     }
 
     /// Whether a task's start has to wait for its image, so that the start order can be checked last.
@@ -168,7 +180,9 @@ extension ServicePlan {
             }
         } else if target.value.observed >= .ready {
             for task in serving { stop(task) }
-            if isLost, target.value.desired < goal { propose(.setDesired(target.id, goal)) }
+            if isLost, target.value.desired < goal, !keepsOrder(target) {
+                propose(.setDesired(target.id, goal))
+            }
             return
         }
         if !isLost { makeRoom(serving, for: target, cause) }

@@ -65,7 +65,7 @@ struct ServicePlan {
         let rows = state.sharedTasks(of: service.id)
         visits = rows.count + (isByNode ? state.nodes.count : 0)
         if service.isPendingDelete {
-            let stopTime = state.stopTime(of: service)
+            let stopTime = Dependencies(state).stopTime(of: service, at: time)
             progress.isHeld = time < stopTime
             wait(until: stopTime)
             for row in rows where !isFull && !(progress.isHeld && row.value.isServing) {

@@ -45,11 +45,12 @@ extension ClusterState {
     }
 
     private func hasExited(_ service: Service, by version: Version) -> Bool {
-        guard let mode = service.spec.mode, !mode.isJob else { return false }
-        let slots = TaskSlot.places(sharedTasks(of: service.id), byNode: mode.isByNode)
-        return slots.filter(RestartRule(service.spec).isOver).compactMap(\.tasks.last).contains {
-            $0.value.meta.version <= version && service.keeps($0.value.template)
-        }
+        let status = ServiceStatus(service, in: self)
+        return !status.rule.isJob
+            && status.slots.contains {
+                $0.status.isOver && $0.task.value.meta.version <= version
+                    && status.isCurrent($0.task)
+            }
     }
 
     mutating func finishDeploy(of id: ServiceID, restarts: Bool, _ stamp: Stamp) throws(Rejection) {

@@ -1,8 +1,12 @@
-import DequeModule
-
 extension Service {
     /// Whether `waggle project stop` keeps it from running.
     package var isStopped: Bool { history?.isStopped == true }
+
+    /// How long the leader waits for one of its tasks to stop.
+    var stopLimit: Duration {
+        (spec.task.container?.stopGracePeriod ?? ServicePlan.stopGraceDefault) + ServicePlan.stopMax
+            + drainMax
+    }
 
     /// What to tell someone who expects it to run; nil unless it is stopped.
     package var stopNotice: String? {
@@ -41,32 +45,6 @@ extension ClusterState {
         write(new, over: old, stamp)
     }
 
-    /// Whether a stopped service still has to serve one that depends on it, and is stopping too.
-    func servesStoppingService(_ service: Service, at time: Timestamp) -> Bool {
-        let stack = services(inStack: service.spec.annotations.stack).map {
-            (service: $0, needs: $0.value.spec.annotations.dependencies)
-        }
-        var (seen, open) = (Set([service.name]), [service.name])
-        while let name = open.popLast() {
-            for (other, needs) in stack
-            where needs.contains(name) && seen.insert(other.value.name).inserted {
-                if other.value.isStopped,
-                    countTasks(
-                        of: other.value.id,
-                        where: {
-                            $0.value.isServing
-                                && stopFailure(of: $0.value, other.value, at: time) == nil
-                        }
-                    ) > 0
-                {
-                    return true
-                }
-                open.append(other.value.name)
-            }
-        }
-        return false
-    }
-
     /// Why it is of no use to wait for the end of a task; nil while it is, or if the task has ended.
     func stopFailure(of task: SwarmTask, _ service: Service, at time: Timestamp) -> String? {
         guard task.observed >= .assigned, task.isLive || task.observed == .orphaned,
@@ -84,49 +62,17 @@ extension ClusterState {
         return "\(start) has not stopped it in time; see 'waggle status' there"
     }
 
-    /// The dependency that a service waits for after a stop; nil if it may get its tasks.
-    ///
-    /// One that has failed for good is not waited for, so the last version outlasts a failed migration.
-    func awaitedAfterStop(by service: Service) -> String? {
-        guard let since = service.history?.resumedAt,
-            countTasks(
-                of: service.id,
-                where: { $0.value.isStanding || $0.value.meta.createdAt >= since }
-            ) == 0
+    /// A removed service that still runs for its dependents, and writes to one of this service's folders.
+    func removedWriter(ofFoldersOf service: Service) -> String? {
+        guard service.template.value.hasMounts, service.spec.annotations.isProject,
+            case let folders = MountedFolders(service.spec.task), !folders.isEmpty
         else { return nil }
-        var (seen, open) = (Set<String>(), Deque(service.conditions))
-        while let (name, isStartEnough) = open.popFirst() {
-            guard seen.insert(name).inserted, let other = self.service(named: name),
-                !other.isStopped
-            else { continue }
-            let isUp = sharedTasks(of: other.id).contains {
-                $0.value.isStanding
-                    && (isStartEnough
-                        ? $0.value.hasStarted
-                        : $0.value.observed == .running && other.spec.mode?.isJob != true)
-            }
-            if isUp { continue }
-            guard isAtRest(other) else { return name }
-            open += other.conditions
-        }
-        return nil
-    }
-
-    /// Whether a service gets no further task by itself, except by a schedule.
-    package func isAtRest(_ service: Service) -> Bool {
-        if service.spec.annotations.labels[ServiceLabel.schedule] != nil { return true }
-        let slots = currentSlots(of: service)
-        return slots.count >= (service.spec.mode?.isByNode == true ? 1 : service.spec.replicaCount)
-            && slots.allSatisfy(RestartRule(service.spec).isOver)
-    }
-
-    /// Of a job, only those of its last run.
-    func currentSlots(of service: Service) -> [TaskSlot] {
-        let rows = sharedTasks(of: service.id).filter {
-            $0.value.desired != .remove
-                && $0.value.jobIteration ?? .zero == service.jobStatus?.iteration ?? .zero
-        }
-        return TaskSlot.places(rows, byNode: service.spec.mode?.isByNode == true)
+        return services.first { id, other in
+            // Once a task is told to stop, its node does the waiting.
+            other.value.isPendingDelete
+                && folders.areWritten(by: MountedFolders(other.value.spec.task))
+                && countTasks(of: id) { $0.value.isStanding } > 0
+        }?.value.value.name
     }
 }
 
@@ -134,12 +80,14 @@ extension ServicePlan {
     /// Stops the tasks of a stopped service; returns whether it must get no new ones.
     mutating func followStop(_ tasks: [Shared<SwarmTask>]) -> Bool {
         guard service.isStopped else {
-            progress.isHeld = state.awaitedAfterStop(by: service) != nil
+            progress.isHeld = Dependencies(state).awaited(by: service, for: .resumption) != nil
             return progress.isHeld
         }
         let standing = tasks.filter(\.value.isStanding)
-        progress.isHeld = !standing.isEmpty && state.servesStoppingService(service, at: time)
-        if progress.isHeld { wait(until: time.advanced(by: 1)) }
+        let stopTime =
+            standing.isEmpty ? .zero : Dependencies(state).stopTime(of: service, at: time)
+        progress.isHeld = time < stopTime
+        wait(until: stopTime)
         for task in standing where !isFull && !(progress.isHeld && task.value.isServing) {
             stop(task)
         }

@@ -12,6 +12,8 @@ extension Deploy {
         package var devices: [String] = []
         /// How long Compose would wait for its first healthy check.
         package var checkSeconds = 0
+        /// Nil if its image may have one.
+        package var hasHealthCheck: Bool?
 
         /// Takes both names.
         package init(_ name: String, swarmName: String) {

@@ -210,10 +210,12 @@ package struct Deploy: Engine, Sendable {
                 failed[service] = rollout.detail
             } else if rollout.startingSeconds > service.checkSeconds + Self.graceSeconds {
                 failed[service] =
-                    "it is not healthy after \(rollout.startingSeconds) s; correct its healthcheck, or set its start_period if it needs longer"
+                    service.hasHealthCheck == false
+                    ? "it has not started after \(rollout.startingSeconds) s; see 'waggle doctor'"
+                    : "it is not healthy after \(rollout.startingSeconds) s; correct its healthcheck, or set its start_period if it needs longer"
             } else {
                 let text =
-                    rollout.startingSeconds > 10
+                    rollout.startingSeconds > 10 && service.hasHealthCheck == true
                     ? "waiting for its health check"
                     : rollout.detail == "" ? rollout.phase.rawValue : rollout.detail
                 say(text, of: service.name)

@@ -26,7 +26,7 @@ struct EndedCommand {
     /// be a restore that its user has aborted.
     var isOnlyInterrupted: Bool {
         service.spec.mode?.isJob != true
-            && service.spec.annotations.labels[ServiceLabel.projectProfiles] == nil
+            && service.spec.annotations.labels[ServiceLabel.projectProfiles] ?? "" == ""
             && tasks.allSatisfy { $0.value.outsideStop != nil }
     }
 

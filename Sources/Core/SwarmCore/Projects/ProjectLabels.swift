@@ -22,7 +22,7 @@ extension ServiceLabel {
     package static let projectFiles = projectPrefix + "files"
     /// `KEY=NAME` for each of its networks that has its own name, with commas between them.
     package static let projectNetworks = projectPrefix + "networks"
-    /// Its profiles, with commas between them.
+    /// Its profiles, with commas between them; empty for a service with ports that is known to have none.
     package static let projectProfiles = projectPrefix + "profiles"
     /// Set if it stays on the deploying node only because it shares a volume with a service that has to.
     package static let projectFollows = projectPrefix + "follows"

@@ -19,28 +19,32 @@ package struct ProjectSlot: Sendable {
     /// The task that runs, or else the last one that has started.
     package private(set) var task: SwarmTask?
     package private(set) var condition = Condition.exited
+    /// That of the task's container, if it runs.
+    private var container: SlotStatus?
     /// The node of a global service's slot.
     private let node: NodeID?
 
-    /// `place`: nil for the one entry of a service without tasks.
-    fileprivate init(_ service: Service, _ place: TaskSlot?, number: UInt64, in state: ClusterState)
-    {
+    /// `slot`: nil for the one entry of a service without tasks.
+    fileprivate init(
+        _ service: Service,
+        _ slot: ServiceStatus.Slot?,
+        number: UInt64,
+        in state: ClusterState
+    ) {
         self.service = service
         self.number = number
-        node = place?.node
-        guard let place else { return }
-        let started = place.tasks.map(\.value).filter {
+        node = slot?.place.node
+        guard let slot else { return }
+        let started = slot.place.tasks.map(\.value).filter {
             $0.hasStarted && $0.status.container != nil
         }
-        let running = started.filter { $0.isLive && !$0.isLost(in: state) }
-        task =
-            running.last { $0.observed == .running && $0.isStanding } ?? running.last
-            ?? started.last
-        if !running.isEmpty {
-            condition = task?.status.error == SwarmTask.paused ? .paused : .running
+        let running = started.filter { $0.isLive && SlotStatus($0, in: state) != .lost }
+        task = running.last { $0.id == slot.server?.task.id } ?? running.last ?? started.last
+        if let task, !running.isEmpty {
+            container = SlotStatus(container: task)
+            condition = container == .paused ? .paused : .running
         } else if task?.isLive == true
-            || !service.isStopped && !service.isPendingDelete
-                && !RestartRule(service.spec).isOver(place)
+            || !service.isStopped && !service.isPendingDelete && !slot.status.isOver
         {
             condition = task == nil ? .created : .restarting
         }
@@ -63,12 +67,13 @@ package struct ProjectSlot: Sendable {
 
     /// Docker's word; nil unless it runs and is known to have a check.
     package var health: String? {
-        guard condition == .running, let task else { return nil }
-        if task.isKeptUnhealthy { return "unhealthy" }
-        guard task.template.value.spec.container?.healthCheck?.test.first ?? "NONE" != "NONE" else {
-            return nil
+        let hasCheck = task?.template.value.spec.container?.hasHealthCheck == true
+        return switch container {
+        case .unhealthy: "unhealthy"
+        case .healthy: hasCheck ? "healthy" : nil
+        case .starting, .waiting: hasCheck ? "starting" : nil
+        case .paused, .restarting, .stopping, .lost, .completed, .failed, .stopped, nil: nil
         }
-        return task.observed == .running ? "healthy" : "starting"
     }
 
     /// By the swarm's time.
@@ -139,15 +144,17 @@ extension ClusterState {
         let tasks = sharedTasks(of: service.id).filter {
             $0.value.desired != .remove || $0.value.isServing
         }
-        let places = TaskSlot.places(tasks, byNode: isByNode).filter { place in
-            place.tasks.contains(where: \.value.isLive)
-                || place.node.map { node($0).map(PlacementCheck(service.spec).takes) == true }
-                    != false
+        let places = ServiceStatus(
+            service,
+            places: TaskSlot.places(tasks, byNode: isByNode),
+            in: self
+        ).slots.filter {
+            $0.presence == .expected || $0.place.tasks.contains(where: \.value.isLive)
         }
         // Without an entry, `docker compose down -v` would go on to the volumes.
         if places.isEmpty { return [ProjectSlot(service, nil, number: 1, in: self)] }
         return places.enumerated().map {
-            ProjectSlot(service, $1, number: isByNode ? UInt64($0) + 1 : $1.slot, in: self)
+            ProjectSlot(service, $1, number: isByNode ? UInt64($0) + 1 : $1.place.slot, in: self)
         }
     }
 }

@@ -77,8 +77,7 @@ extension TaskRun {
                     fail(SwarmTask.unhealthy + suffix, hasRun: true)
                 }
             case .running(_, .paused): showHealth(SwarmTask.paused)
-            case .running
-            where status.error.hasPrefix(SwarmTask.unhealthy) || status.error == SwarmTask.paused:
+            case .running where [.unhealthy, .paused].contains(TaskCondition(status)):
                 showHealth("")
             case .running, .created: break
             }

@@ -50,7 +50,7 @@ extension Explanation {
                 ": waggle.balance=local prefers the tasks on this node"
             case .active: isChosen ? "" : ": its service has another address"
             case .starting: ": it is not healthy yet"
-            case .drained: ": it is drained, because it is stopping or by command"
+            case .drained: ": it is drained, as when it is stopping, paused or unhealthy"
             case .failing, .drainedAndFailing: ": it fails its check"
             case .suspected: ": its node does not answer"
             }

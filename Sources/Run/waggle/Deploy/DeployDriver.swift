@@ -36,6 +36,7 @@ struct DeployDriver {
         service.needsPermission = mapped.needsPermission
         service.devices = mapped.devices
         service.checkSeconds = mapped.checkSeconds
+        service.hasHealthCheck = mapped.hasHealthCheck
         return service
     }
 

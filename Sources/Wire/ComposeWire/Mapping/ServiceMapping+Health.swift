@@ -32,6 +32,9 @@ extension ServiceMapping {
         set(label: ServiceLabel.projectCheck, to: known ?? "\(summary.checkSeconds)")
         check["start_period"] = .string("\(max(period, Self.startSecondsMin))s")
         let isDisabled = own["disable"].isSet || check["test"].texts.first == "NONE"
+        let test =
+            (check["test"] ?? inherited?["Test"]).texts.first ?? (image == .none ? nil : "NONE")
+        summary.hasHealthCheck = isDisabled ? false : test.map { $0 != "NONE" }
         json["healthcheck"] = isDisabled ? ["disable": true] : check
         if networkMode == "" { mapOwnName(in: isDisabled ? [] : check["test"].texts) }
     }

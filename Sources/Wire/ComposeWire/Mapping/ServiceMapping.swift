@@ -49,6 +49,9 @@ final class ServiceMapping {
         for profile in keys["profiles"].texts {
             extend(label: ServiceLabel.projectProfiles, by: profile)
         }
+        if keys["profiles"].texts.isEmpty, !keys["ports"].elements.isEmpty {
+            set(label: ServiceLabel.projectProfiles, to: "")
+        }
         keys.skip("attach", "develop", "env_file", "label_file")
         for port in keys["expose"].texts { extend(label: ServiceLabel.projectExpose, by: port) }
         if let fault = fullName.nameFault { keys.tell(.refusal, "", fault) }

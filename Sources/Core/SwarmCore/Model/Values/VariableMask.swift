@@ -61,7 +61,7 @@ extension SwarmTask {
     /// An error of the task without the values of its variables, or what its health check has printed.
     func masked(_ error: String) -> String {
         if error == "" { return error }
-        if error.hasPrefix(Self.unhealthy) { return Self.unhealthy }
+        if TaskCondition(error: error) == .unhealthy { return Self.unhealthy }
         return VariableMask(environment: template.value.spec.container?.environment ?? [])
             .apply(toError: error)
     }

@@ -115,6 +115,7 @@ package struct ProjectControl: Sendable {
             }
             var watched = Deploy.Service(name, swarmName: service.name)
             watched.checkSeconds = service.spec.checkSeconds
+            watched.hasHealthCheck = service.spec.task.container?.hasHealthCheck
             status.services.append(watched)
         }
     }

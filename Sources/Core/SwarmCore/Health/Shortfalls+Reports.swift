@@ -1,16 +1,17 @@
 import Base
 
 /// Turns what nodes report of a service into one problem for each fact.
-extension ServingJudge {
-    func shortfalls(of reports: [Problem]) -> [Shortfall] {
+extension Shortfalls {
+    func shortfalls(of service: Service, _ reports: [Problem]) -> [Shortfall] {
         var seen: Set<String> = []
         return reports.compactMap {
             $0.kind == .listener
-                ? closedPort($0) : $0.kind == .failedName ? unreachableService($0.name) : nil
+                ? closedPort($0, of: service)
+                : $0.kind == .failedName ? failedName($0.name, of: service) : nil
         }.filter { seen.insert($0.cause).inserted }
     }
 
-    private func closedPort(_ report: Problem) -> Shortfall? {
+    private func closedPort(_ report: Problem, of service: Service) -> Shortfall? {
         guard report.task.flatMap(state.task)?.isStanding == true else { return nil }
         return Shortfall(
             subject: .service(service.name),
@@ -20,18 +21,39 @@ extension ServingJudge {
         )
     }
 
-    private func unreachableService(_ name: String) -> Shortfall? {
-        let keys = AskedName.keys(of: name, in: service.spec.annotations.stack)
-        let meant = state.allServices.filter { $0.askedNames.contains(where: keys.contains) }.sorted
-        { $0.name < $1.name }
+    private func failedName(_ name: String, of service: Service) -> Shortfall? {
+        if service.isStopped { return nil }
+        guard name == AskedName.host else { return unreachableService(name, of: service) }
+        if service.spec.task.container?.hosts.contains(where: { $0.hasSuffix(name) }) == true {
+            return nil
+        }
+        return Shortfall(
+            subject: .service(service.name),
+            kind: .name,
+            cause: "\(service.name) asks for \(name), which only Docker Desktop defines",
+            fix: AskedName.hostAdvice(
+                service: service.spec.annotations.stack == "" ? service.name : nil
+            )
+        )
+    }
+
+    private func unreachableService(_ name: String, of service: Service) -> Shortfall? {
+        let stack = service.spec.annotations.stack
+        let keys = AskedName.keys(of: name, in: stack)
+        let all = state.allServices.sorted { $0.name < $1.name }
+        var meant = all.filter { $0.askedNames.contains(where: keys.contains) }
+        if meant.isEmpty, service.spec.annotations.isProject {
+            meant = all.filter {
+                $0.spec.annotations.isProject
+                    && $0.askedNames.contains { AskedName.name(in: $0) == name }
+            }
+        }
         let own = networks(of: service)
-        guard !service.isStopped,
+        guard
             meant.allSatisfy({
                 $0.id != service.id && !networks(of: $0).contains(where: own.contains)
             }),
-            let other = meant.first(where: {
-                !ServingJudge(state: state, service: $0, time: time).runningTasks.isEmpty
-            })
+            let other = meant.first(where: { ServiceStatus($0, in: state).hasServer })
         else { return nil }
         let theirs = networks(of: other)
         let place =
@@ -39,7 +61,10 @@ extension ServingJudge {
             ? "no network"
             : "the network\(theirs.count > 1 ? "s" : "") \(theirs.joined(separator: ", "))"
         var fix = "put both on one overlay network"
-        if service.spec.annotations.stack != "" {
+        if stack != "", other.spec.annotations.stack != stack, other.spec.annotations.isProject {
+            fix =
+                "if it means \(other.name), run 'docker network create -d overlay NAME', list that as an external network of both, and deploy both"
+        } else if stack != "" {
             fix = "list a common network under networks of both, and deploy"
         } else if let network = theirs.first(where: {
             state.network(named: $0)?.spec.isOverlay == true
