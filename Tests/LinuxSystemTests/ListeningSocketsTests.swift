@@ -12,6 +12,6 @@ struct ListeningSocketsTests {
         )
         let all = try #require(ListeningSockets.all())
         let endpoint = try Sockets.localEndpoint(of: socket.raw)
-        #expect(all.contains(endpoint))
+        #expect(all.map(\.endpoint).contains(endpoint))
     }
 }

@@ -59,6 +59,45 @@ struct ServingTests {
         )
     }
 
+    @Test(
+        "a listener for IPv6 only, and an exposed port on loopback alone, are problems",
+        arguments: [
+            (true, ["[::]:80"], "web publishes 80, but listens on [::]:80, for IPv6 only"),
+            (true, ["[::]:80", "0.0.0.0:80"], nil),
+            (false, ["127.0.0.1:80"], "web exposes 80, but listens only on 127.0.0.1:80"),
+            (false, ["127.0.0.1:80", "0.0.0.0:81"], nil), (false, ["127.0.0.1:81"], nil),
+            (false, [], nil),
+        ] as [(Bool, [String], String?)]
+    )
+    func hidden(isPublished: Bool, sockets: [String], cause: String?) throws {
+        let (all, task) = assignment(isPublished ? [PortConfig(target: 80, published: 1)] : [])
+        var listeners = try #require(Listeners(task, in: all, exposed: ["80/tcp", "53/udp"]))
+        for text in sockets {
+            let endpoint = try #require(SocketEndpoint(text))
+            listeners.add(endpoint, isTCP: true, isV6Only: endpoint.address.isV6)
+        }
+        #expect(listeners.complaint?.cause == cause)
+    }
+
+    @Test(
+        "a port is a problem if its node has none of its addresses",
+        arguments: ["10.0.0.1", "10.0.0.0/24", "10.0.0.2,10.0.0.1", "127.0.0.9", "10.0.0.2"]
+    )
+    func addresses(limit: String) throws {
+        var port = PortConfig(target: 80, published: 1)
+        port.mode = .host
+        var (all, task) = assignment([port])
+        var change = AssignmentChange()
+        change.services = [ServiceAddresses(id: try #require(task.service), virtualIPs: [])]
+        change.services[0].limits = [PortLimit(port: 1, blocks: PortLimit.blocks(in: limit) ?? [])]
+        all.apply(change)
+        task.status.state = .running
+        let found = PortAddresses(of: [task], in: all).problems(with: [
+            .v4(IPv4Address(10, 0, 0, 1))
+        ])
+        #expect(found.count == (limit == "10.0.0.2" ? 1 : 0))
+    }
+
     @Test("a port counts after a minute, and sockets that cannot be read keep the verdict")
     func ports() {
         let (all, _) = assignment([PortConfig(target: 80, published: 1)])

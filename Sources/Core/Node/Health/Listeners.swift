@@ -1,7 +1,7 @@
 package import Base
 package import SwarmCore
 
-/// Compares the ports that a task publishes with the sockets that its programs listen on.
+/// Compares the ports that a task publishes or exposes with the sockets that its programs listen on.
 package struct Listeners: Sendable {
     /// The files below `/proc/PID/net` that it reads, the likeliest first.
     package static let tables = ["tcp", "tcp6", "udp", "udp6"]
@@ -10,12 +10,21 @@ package struct Listeners: Sendable {
     private let ports: [PortConfig]
     /// Where the routing mesh leads, and the task's other addresses on the swarm's networks.
     private let addresses: (ingress: [IPAddress], own: [IPAddress])
-    private var sockets: [(endpoint: SocketEndpoint, isTCP: Bool)] = []
+    private var sockets: [(endpoint: SocketEndpoint, isTCP: Bool, isV6Only: Bool)] = []
+    /// The TCP ports that its image or its Compose file exposes.
+    private let exposed: [UInt16]
 
-    /// Returns nil for a task without a published TCP port, and for one that may forward packets by its own rules.
-    package init?(_ task: SwarmTask, in assignment: Assignment) {
+    /// Returns nil for a task without such a TCP port, and for one that may forward packets by its own rules.
+    ///
+    /// `exposed`: those of its image, such as `80/tcp`.
+    package init?(_ task: SwarmTask, in assignment: Assignment, exposed: [String] = []) {
         ports = task.template.value.endpoint.ports
-        guard ports.contains(where: { $0.transport == .tcp }),
+        let own =
+            task.service.flatMap { assignment.services[$0]?.exposed }?.split(separator: ",") ?? []
+        self.exposed = (exposed.map { $0[...] } + own).compactMap {
+            UInt16($0.hasSuffix("/tcp") ? $0.dropLast(4) : $0)
+        }
+        guard ports.contains(where: { $0.transport == .tcp }) || !self.exposed.isEmpty,
             !ports.contains(where: { $0.transport == .sctp }), !assignment.isOnHost(task),
             let container = task.template.value.spec.container,
             !container.security.contains(.privileged),
@@ -48,20 +57,49 @@ package struct Listeners: Sendable {
     }
 
     /// Adds one listener, unless it is Waggle's resolver.
-    package mutating func add(_ endpoint: SocketEndpoint, isTCP: Bool) {
-        if endpoint.address != .v4(IPv4Address(127, 0, 0, 11)) { sockets.append((endpoint, isTCP)) }
+    package mutating func add(_ endpoint: SocketEndpoint, isTCP: Bool, isV6Only: Bool = false) {
+        if endpoint.address != .v4(IPv4Address(127, 0, 0, 11)) {
+            sockets.append((endpoint, isTCP, isV6Only))
+        }
     }
 
-    /// Whether no further table can show a problem.
-    package var isSettled: Bool { ports.allSatisfy { $0.transport != .tcp || isReached($0) } }
+    /// Whether it publishes a TCP port.
+    package var isPublished: Bool { ports.contains { $0.transport == .tcp } }
+    /// Whether its programs listen anywhere.
+    package var hasListener: Bool { sockets.contains(where: \.isTCP) }
 
-    /// Nil unless a port has only listeners that it cannot reach, or no port has any.
+    /// Whether no further table can show a problem.
+    package var isSettled: Bool {
+        isPublished
+            ? ports.allSatisfy { $0.transport != .tcp || isReached($0) }
+            : !sockets.allSatisfy(isHidden)
+    }
+
+    /// Whether a listener is on an exposed port, where only the task itself can reach it.
+    private func isHidden(_ socket: (endpoint: SocketEndpoint, isTCP: Bool, isV6Only: Bool)) -> Bool
+    {
+        socket.isTCP && socket.endpoint.address.isLoopback && exposed.contains(socket.endpoint.port)
+    }
+
+    /// Nil unless a port has only listeners that it cannot reach, or no published port has any.
     package var complaint: Complaint? {
         let service = task.template.value.serviceAnnotations.name
+        guard isPublished else {
+            guard let port = sockets.map(\.endpoint.port).min(), sockets.allSatisfy(isHidden) else {
+                return nil
+            }
+            return Complaint(
+                "\(service) exposes \(port), but listens only on \(text(sockets.map(\.endpoint)))",
+                fix: "make its program listen on 0.0.0.0:\(port)"
+            )
+        }
         let tcp = ports.filter { $0.transport == .tcp }
         if let port = tcp.first(where: { !listeners(of: $0).isEmpty && !isReached($0) }) {
+            let isV6Only = sockets.contains {
+                $0.isV6Only && $0.endpoint.port == port.target && $0.endpoint.address.isUnspecified
+            }
             return Complaint(
-                "\(service) publishes \(port.target), but listens on \(text(listeners(of: port)))",
+                "\(service) publishes \(port.target), but listens on \(text(listeners(of: port)))\(isV6Only ? ", for IPv6 only" : "")",
                 fix: "make its program listen on 0.0.0.0:\(port.target)"
             )
         }
@@ -82,8 +120,12 @@ package struct Listeners: Sendable {
     }
 
     private func isReached(_ port: PortConfig) -> Bool {
-        listeners(of: port).map(\.address).contains { address in
-            if address.isUnspecified { return true }
+        sockets.contains { endpoint, isTCP, isV6Only in
+            guard endpoint.port == port.target, isTCP == (port.transport == .tcp) else {
+                return false
+            }
+            let address = endpoint.address
+            if address.isUnspecified { return !isV6Only }
             if address.isLoopback || address.isV6 { return false }
             if task.template.value.hasOwnInterfaces { return true }
             return port.mode == .ingress

@@ -13,6 +13,8 @@ package struct TaskWatch: Sendable {
     private struct Ports {
         var due: Moment
         var isSuspect = false
+        /// How often it was read without a fault.
+        var passes: UInt64 = 0
         /// The service's name, while the task's sockets cannot be read.
         var unread: String?
         var problem: Problem?
@@ -50,10 +52,17 @@ package struct TaskWatch: Sendable {
     }
 
     /// The tasks whose sockets have to be read now.
-    package mutating func dueTasks(in assignment: Assignment, at now: Moment) -> [SwarmTask] {
+    ///
+    /// `exposed`: the ports of a task's image.
+    package mutating func dueTasks(
+        in assignment: Assignment,
+        at now: Moment,
+        exposed: (SwarmTask) -> [String] = { _ in [] }
+    ) -> [SwarmTask] {
         let tasks = assignment.allTasks.filter {
             $0.observed == .running && $0.desired < .shutdown
-                && (ports[$0.id] != nil || Listeners($0, in: assignment) != nil)
+                && (ports[$0.id] != nil
+                    || Listeners($0, in: assignment, exposed: exposed($0)) != nil)
         }
         let first = Ports(due: now.advanced(milliseconds: Self.minute - Self.confirmMilliseconds))
         ports = Dictionary(uniqueKeysWithValues: tasks.map { ($0.id, ports[$0.id] ?? first) })
@@ -75,6 +84,13 @@ package struct TaskWatch: Sendable {
             milliseconds: known.isSuspect
                 ? Self.confirmMilliseconds : Self.minute - Self.confirmMilliseconds
         )
+        // Nearly every image exposes a port, and a program that listens where it should goes on doing so.
+        if let listeners, !listeners.isPublished, !known.isSuspect {
+            known.passes = min(known.passes + 1, 6)
+            known.due =
+                listeners.isSettled
+                ? .distantFuture : now.advanced(milliseconds: Self.minute << known.passes)
+        }
         ports[task.id] = known
     }
 
@@ -87,11 +103,14 @@ package struct TaskWatch: Sendable {
     ) {
         failures = failures.filter { now.milliseconds(since: $0.value.last) < Self.gapMilliseconds }
         let known = Set(failed.isEmpty ? [] : askedNames)
+        // Unordered: the result is a set.
+        let aliases = Set(known.lazy.map(AskedName.name))
         for (sandbox, name) in failed {
             guard let task = TaskPlan.task(ofSandbox: sandbox).flatMap({ assignment.tasks[$0] }),
                 task.service != nil,
                 case let asker = task.template.value.serviceAnnotations,
                 AskedName.keys(of: name, in: asker.stack).contains(where: known.contains)
+                    || name == AskedName.host || asker.isProject && aliases.contains(name[...])
             else { continue }
             var problem = Problem(.failedName, "\(asker.name) asks for \(name)")
             (problem.service, problem.name) = (task.service, name)

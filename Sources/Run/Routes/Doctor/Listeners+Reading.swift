@@ -13,16 +13,27 @@ extension Listeners {
     private static let bytesMax = 1 << 20
 
     /// Nil for each task that is not checked, or whose sockets cannot be read.
-    static func read(_ tasks: [SwarmTask], in assignment: Assignment) async -> [Listeners?] {
+    static func read(
+        _ tasks: [SwarmTask],
+        in assignment: Assignment,
+        exposed: [TaskID: [String]] = [:]
+    ) async -> [Listeners?] {
         await onThread {
             tasks.map { task in
-                guard var listeners = Listeners(task, in: assignment),
+                guard
+                    var listeners = Listeners(
+                        task,
+                        in: assignment,
+                        exposed: exposed[task.id] ?? []
+                    ),
                     let pid = task.status.container?.pid, pid > 0
                 else { return nil }
                 let tcp = try? NetworkNamespace.inside(path: "/proc/\(pid)/ns/net") {
                     ListeningSockets.all()
                 }
-                for endpoint in tcp ?? [] { listeners.add(endpoint, isTCP: true) }
+                for (endpoint, isV6Only) in tcp ?? [] {
+                    listeners.add(endpoint, isTCP: true, isV6Only: isV6Only)
+                }
                 for table in tables
                 where !listeners.isSettled && (tcp == nil || table.hasPrefix("udp")) {
                     if let text = try? TextFile.read(
@@ -42,6 +53,16 @@ extension Listeners {
     }
 }
 
+extension PortAddresses {
+    /// Nil if the node's addresses cannot be read.
+    func problems() async -> [Problem]? {
+        if isEmpty { return [] }
+        return await onThread {
+            (try? NetworkInterfaces.addresses()).map { problems(with: $0.map(\.address)) }
+        }
+    }
+}
+
 extension NodeRuntime {
     /// What is wrong with the published ports of a stack's tasks on this node now.
     func closedPorts(ofStack stack: String) async -> [String] {
@@ -50,7 +71,12 @@ extension NodeRuntime {
             $0.observed == .running && $0.desired < .shutdown
                 && $0.template.value.serviceAnnotations.stack == stack
         }
-        return await Listeners.read(tasks, in: assignment).compactMap { $0?.complaint?.description }
+        // A program that listens nowhere yet may still be preparing its data.
+        let closed = await Listeners.read(tasks, in: assignment).compactMap {
+            $0?.hasListener == true && $0?.isPublished == true ? $0?.complaint : nil
+        }
+        return closed.map(\.description)
+            + (await PortAddresses(of: tasks, in: assignment).problems() ?? []).map(\.text)
     }
 }
 

@@ -18,6 +18,8 @@ package struct NodeChecks {
     private let swarm: NodeRuntime
     private var tasks = TaskWatch()
     private var watched: [String] = []
+    /// The ports without their address, and when to look again.
+    private var addresses: (problems: [Problem], due: Moment) = ([], .zero)
     /// These change only with a restart of the engine, and podman is slow to tell them.
     private var engine: (directory: String, pools: [GatewayChoice.Pool])?
 
@@ -40,19 +42,39 @@ package struct NodeChecks {
         )
         let failed = await swarm.machine.takeFailures(
             watching: names == watched
-                ? nil : names.compactMap { try? DomainName(AskedName.name(in: $0)) }
+                ? nil
+                : (names + [AskedName.host]).compactMap { try? DomainName(AskedName.name(in: $0)) }
         )
         watched = names
         if failed.hasServerFailure { swarm.checks.withMachine { $0.noteNeed(at: Clock.now()) } }
         tasks.note(failed.queries, among: names, in: assignment, at: Clock.now())
-        if case let due = tasks.dueTasks(in: assignment, at: Clock.now()), !due.isEmpty {
-            for (task, listeners) in zip(due, await Listeners.read(due, in: assignment)) {
+        let images = swarm.parts?.agent?.engine?.exposedPorts
+        func exposed(_ task: SwarmTask) -> [String] {
+            images?.of(container: task.status.container?.id ?? "") ?? []
+        }
+        if case let due = tasks.dueTasks(in: assignment, at: Clock.now(), exposed: exposed),
+            !due.isEmpty
+        {
+            let ports = Dictionary(uniqueKeysWithValues: due.map { ($0.id, exposed($0)) })
+            for (task, listeners) in zip(
+                due,
+                await Listeners.read(due, in: assignment, exposed: ports)
+            ) {
                 tasks.note(listeners, of: task, at: Clock.now())
             }
         }
+        if addresses.due <= Clock.now() {
+            let found =
+                await PortAddresses(of: assignment.allTasks, in: assignment).problems()
+                ?? addresses.problems
+            addresses = (found, Clock.now().advanced(milliseconds: found.isEmpty ? 30_000 : 10_000))
+        }
         swarm.checks.unreadServices = tasks.unreadServices
         // An older leader would list them as the node's own.
-        swarm.checks.note(ofTasks: orders?.swarm?.level ?? .first >= .sweeps ? tasks.problems : [])
+        swarm.checks.note(
+            ofTasks: orders?.swarm?.level ?? .first >= .sweeps
+                ? addresses.problems + tasks.problems : []
+        )
     }
 
     private mutating func checkMachine() async {
