@@ -69,7 +69,7 @@ extension Scheduler {
     mutating func hold(_ id: ServiceID, _ turn: inout Turn) {
         let missing = missingNode(&turn)
         guard let service = turn.state.find(id)?.value, let number = services.place(of: id),
-            case let writer = turn.state.removedWriter(ofFoldersOf: service),
+            case let writer = turn.state.removedWriter(ofDataOf: service),
             service.spec.annotations.labels[ServiceLabel.after] != nil || missing != nil
                 || writer != nil
                 || services[number].groups.first?.tasks.first?.task.value.reason?.code

@@ -2,6 +2,12 @@ extension Service {
     /// Whether `waggle project stop` keeps it from running.
     package var isStopped: Bool { history?.isStopped == true }
 
+    fileprivate var writtenVolumes: [String] {
+        (spec.task.container?.mounts ?? []).filter {
+            $0.kind == .volume && !$0.isReadOnly && $0.source != ""
+        }.map(\.source)
+    }
+
     /// How long the leader waits for one of its tasks to stop.
     var stopLimit: Duration {
         (spec.task.container?.stopGracePeriod ?? ServicePlan.stopGraceDefault) + ServicePlan.stopMax
@@ -62,15 +68,19 @@ extension ClusterState {
         return "\(start) has not stopped it in time; see 'waggle status' there"
     }
 
-    /// A removed service that still runs for its dependents, and writes to one of this service's folders.
-    func removedWriter(ofFoldersOf service: Service) -> String? {
-        guard service.template.value.hasMounts, service.spec.annotations.isProject,
-            case let folders = MountedFolders(service.spec.task), !folders.isEmpty
-        else { return nil }
+    /// A removed service that still runs for its dependents, and writes to one of this service's folders or volumes.
+    func removedWriter(ofDataOf service: Service) -> String? {
+        guard service.template.value.hasMounts, service.spec.annotations.isProject else {
+            return nil
+        }
+        let folders = MountedFolders(service.spec.task)
+        let volumes = service.writtenVolumes
         return services.first { id, other in
             // Once a task is told to stop, its node does the waiting.
             other.value.isPendingDelete
-                && folders.areWritten(by: MountedFolders(other.value.spec.task))
+                && (!folders.isEmpty
+                    && folders.areWritten(by: MountedFolders(other.value.spec.task))
+                    || other.value.writtenVolumes.contains(where: volumes.contains))
                 && countTasks(of: id) { $0.value.isStanding } > 0
         }?.value.value.name
     }
