@@ -224,4 +224,20 @@ final class ServiceStatusTests {
         }
         #expect((1..<8).contains(seconds[1]), "\(seconds)")
     }
+
+    @Test(
+        "a worker that ends after some work is no problem between any two entries",
+        arguments: [true, false],
+        [0, 1, 5]
+    )
+    func worker(isProject: Bool, delay: Int) throws {
+        try create("worker", "worker:exit-20") { spec in
+            spec.task.restart?.delay = .seconds(delay)
+            if !isProject { spec.annotations.labels[ServiceLabel.projectNode] = nil }
+        }
+        var listed: Set<String> = []
+        cluster.afterEntry = { listed.formUnion($0.shortfalls(at: $1).map(\.cause)) }
+        try cluster.pass(seconds: 200)
+        #expect(listed == [])
+    }
 }

@@ -13,6 +13,8 @@ struct LedCluster: ~Copyable {
     var isForgetful = false
     /// All proposals of the leader so far.
     private(set) var proposed: [Command] = []
+    /// Sees each state that a reader could see while the leader works.
+    var afterEntry: (ClusterState, Timestamp) -> Void = { _, _ in }
     private var leader: Leader
     private var seen: Version
     private var seed: UInt64 = 1
@@ -97,6 +99,7 @@ struct LedCluster: ~Copyable {
         leader.handle(.applied(state, news()), at: now)
         var isAsked = !isForgetful
         for _ in 0..<1000 {
+            afterEntry(state, time)
             if let wake = leader.nextWake, wake.moment <= now { leader.wake(at: now) }
             guard case .propose(let commands, let time)? = leader.next() else {
                 if isAsked { return }

@@ -189,7 +189,7 @@ package struct ServiceStatus: Sendable {
             state.volumes.move(of: $0.name, on: $0.node) != nil
         }) {
             slot.status = .waiting(.move)
-        } else if task.observed < .assigned, let reason = reason(of: slot) {
+        } else if let reason = reason(of: slot), reason.isVerdict {
             slot.since = reason.since
             switch reason.code {
             case .updateWaits: slot.status = .waiting(.order)
@@ -230,4 +230,9 @@ extension ClusterState {
 
     /// Whether a service gets no further task by itself, except by a schedule.
     package func isAtRest(_ service: Service) -> Bool { ServiceStatus(service, in: self).isAtRest }
+}
+
+extension Reason {
+    /// Whether the leader has looked at the object; each new one waits for addresses and a node at first.
+    var isVerdict: Bool { code != .waitsForAllocation && code != .waitsForNode }
 }

@@ -92,7 +92,9 @@ struct Shortfalls {
             return [Lack("it has no task", Trouble(.unknown, service.reason?.text ?? ""))]
         }
         var order: (text: String, isStuck: Bool)?
-        if status.slots.contains(where: { $0.status == .waiting(.order) }),
+        if status.slots.contains(where: {
+            [.waiting(.order), .waiting(.predecessor)].contains($0.status)
+        }),
             let text = state.obstacle(to: service)
         {
             order = (text, awaitsInVain(service))
@@ -179,12 +181,14 @@ struct Shortfalls {
         case .waiting(.order):
             if let order { return order.isStuck && isShort ? Trouble(.order, order.text) : nil }
             guard let reason = status.reason(of: slot) else { return onItsWay() }
-            return isShort ? Trouble(.unplaced, reason.text) : nil
+            return isShort && reason.isVerdict ? Trouble(.unplaced, reason.text) : nil
         case .waiting(.placement), .waiting(.data):
             return isShort ? unplaced(slot, in: status) : nil
         case .waiting(.transfer), .waiting(.node):
             return onItsWay(overdue: Trouble(.node, slot.problem))
-        case .starting, .waiting(.pull), .waiting(.nextStep): return onItsWay()
+        case .starting, .waiting(.pull), .waiting(.nextStep):
+            guard let reason = status.reason(of: slot) else { return onItsWay() }
+            return onItsWay(overdue: Trouble(.unplaced, reason.text))
         }
     }
 
