@@ -1,3 +1,4 @@
+import DequeModule
 import Gossip
 import GossipWire
 import Synchronization
@@ -8,12 +9,7 @@ import Synchronization
 /// takes the value instead and shares its memory with the sender. A sample is still decoded from
 /// its bytes.
 final class MessageShelf: Sendable {
-    private struct Kept {
-        var messages: [TableMessage] = []
-        var taken = 0
-    }
-
-    private let kept = Mutex(Kept())
+    private let kept = Mutex(Deque<(bytes: [UInt8], message: TableMessage)>())
 
     /// The wire codec, which also stores here each message that it encodes.
     var codec: TableCodec {
@@ -21,8 +17,9 @@ final class MessageShelf: Sendable {
         return TableCodec(
             broadcast: wire.broadcast,
             message: { message in
-                self.kept.withLock { $0.messages.append(message) }
-                return wire.message(message)
+                let bytes = wire.message(message)
+                self.kept.withLock { $0.append((bytes, message)) }
+                return bytes
             },
             read: wire.read,
             state: wire.state,
@@ -35,17 +32,14 @@ final class MessageShelf: Sendable {
         )
     }
 
-    /// Removes and returns the oldest message.
-    func take() -> TableMessage {
+    /// Returns the message for bytes, which may go to several nodes, and forgets older messages.
+    func message(for bytes: [UInt8]) -> TableMessage {
         kept.withLock { kept in
-            precondition(kept.taken < kept.messages.count, "bytes that nobody wrote")
-            let message = kept.messages[kept.taken]
-            kept.taken += 1
-            if kept.taken == kept.messages.count {
-                kept.messages.removeAll(keepingCapacity: true)
-                kept.taken = 0
+            while let oldest = kept.first {
+                if oldest.bytes == bytes { return oldest.message }
+                kept.removeFirst()
             }
-            return message
+            preconditionFailure("bytes that nobody wrote")
         }
     }
 }

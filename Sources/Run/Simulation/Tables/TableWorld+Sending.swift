@@ -100,12 +100,12 @@ extension TableWorld {
         case .broadcast(let bytes): hosts[node].engine.handle(.broadcast(bytes), at: at)
         case .broadcasts(let broadcasts, let peer): send(broadcasts, from: node, to: peer)
         case .datagram(let bytes, let peer):
-            let message = shelf.take()
+            let message = shelf.message(for: bytes)
             let size = tablePacking.user(bytes)
             seen.digestBytes += UInt64(size)
             send(Parcel(from: node, content: .tables(message), bytes: size), to: peer)
         case .stream(let bytes, let peer):
-            let message = shelf.take()
+            let message = shelf.message(for: bytes)
             let size = tablePacking.stream(bytes, saying: message)
             stream(message, bytes: size, from: node, to: peer)
         case .ackPayload(let bytes): hosts[node].engine.handle(.ackPayload(bytes), at: at)
