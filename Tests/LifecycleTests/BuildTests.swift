@@ -24,8 +24,8 @@ struct BuildTests {
     @Test(
         "seeds find a planted mistake",
         arguments: [
-            (SwarmDefect.unheldBuild, "no machine has", 1), (.editAsDeploy, "by accident", 1),
-            (.unrecordedOrigin, "failed question", 2),
+            (SwarmDefect.unheldBuild, "no machine has", 1), (.editAsDeploy, "by accident", 6),
+            (.unrecordedOrigin, "failed question", 3),
         ]
     )
     func planted(defect: SwarmDefect, text: String, seed: Int) {

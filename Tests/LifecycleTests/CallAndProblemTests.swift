@@ -28,7 +28,7 @@ struct CallAndProblemTests {
     @Test(
         "seeds find a planted mistake",
         arguments: [
-            (SwarmDefect.droppedEarlyCall, "fails without a fault", 1),
+            (SwarmDefect.droppedEarlyCall, "fails without a fault", 2),
             (.endlessProblem, "outlasts its cause", 1),
             (.problemsOnlyInHello, "is unknown to a manager", 1),
         ]

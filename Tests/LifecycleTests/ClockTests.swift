@@ -28,7 +28,7 @@ struct ClockTests {
     @Test(
         "seeds find the mistakes of earlier builds",
         arguments: [
-            (SwarmDefect.jumpingTime, "has passed faster", 1), (.noNegativeAge, "is not ready", 1),
+            (SwarmDefect.jumpingTime, "has passed faster", 1), (.noNegativeAge, "is not ready", 3),
         ]
     )
     func defects(_ defect: SwarmDefect, _ text: String, seed: Int) {

@@ -37,7 +37,7 @@ struct OperatorTests {
     @Test(
         "seeds find the mistakes of earlier builds",
         arguments: [
-            (SwarmDefect.staleIdentity, "has another state", 2),
+            (SwarmDefect.staleIdentity, "has another state", 3),
             (SwarmDefect.joinAfterLeave, "is a member all the same", 1),
         ]
     )

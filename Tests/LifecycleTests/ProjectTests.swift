@@ -64,8 +64,8 @@ struct ProjectTests {
     @Test(
         "seeds find a command that runs or deletes more than Compose",
         arguments: [
-            (SwarmDefect.unreadFile, "which Compose keeps", 10),
-            (.unnamedStart, "without being named", 1),
+            (SwarmDefect.unreadFile, "which Compose keeps", 12),
+            (.unnamedStart, "without being named", 3),
         ]
     )
     func plantedWithEdits(defect: SwarmDefect, text: String, seed: Int) {
@@ -98,7 +98,7 @@ struct ProjectTests {
     @Test(
         "seeds find a planted mistake",
         arguments: [
-            (SwarmDefect.uncomparedFolder, "without rows", 1),
+            (SwarmDefect.uncomparedFolder, "without rows", 3),
             (.uncheckedScale, "second writer", 1), (.uncheckedStart, "second writer", 1),
             (.hopefulDeploy, "for done beside", 1), (.unorderedStart, "is released before", 1),
         ]

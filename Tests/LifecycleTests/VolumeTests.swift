@@ -58,7 +58,7 @@ struct VolumeTests {
 
     @Test(
         "seeds find a planted mistake",
-        arguments: [(SwarmDefect.uncheckedStart, 7), (.uncheckedCopy, 4), (.unconfirmedSource, 2)]
+        arguments: [(SwarmDefect.uncheckedStart, 1), (.uncheckedCopy, 8), (.unconfirmedSource, 5)]
     )
     func planted(defect: SwarmDefect, seed: Int) {
         #expect(

@@ -170,6 +170,8 @@ extension SwarmWorld {
         (spec.annotations.name, spec.mode, spec.task.runtime) = (
             "api", .replicated(replicas: 0), .container(new)
         )
+        spec.task.placement = Placement()
+        spec.task.placement?.constraints = ["node.hostname!=node-5"]
         let command: Command =
             old.map { .updateService($0.id, $0.meta.version, spec) }
             ?? .createService(ids.next(), spec)
