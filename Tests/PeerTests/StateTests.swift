@@ -145,7 +145,10 @@ struct StateTests {
         arguments: [
             (#"{"network": "n", "name": "b", "ip": "10.0.0"}"#, 2, "[1].ip"),
             (#"{"network": "n", "name": "b", "ip": "10.0.0.2", "ipp": 1}"#, 2, "[1].ipp"),
-            (#"{"network": "n", "name": "b", "ip": "10.0.0.2", "id": "known"}"#, 1, "known"),
+            (
+                #"{"network": "n", "name": "b", "ip": "10.0.0.2", "id": "known", "service": "t"}"#,
+                1, "known"
+            ),
             (#"{"network": "n", "name": "b", "ip": "10.0.0.2", "id": "a"}"#, 1, "a"),
             (#"{"network": "n", "name": "b", "ip": "10.0.0.2", "sandbox": "no"}"#, 4, "no"),
             (#"{"network": "n", "name": "b", "ip": "10.0.0.2", "pid": 4000000}"#, 1, "4000000"),
@@ -153,7 +156,9 @@ struct StateTests {
     )
     func allOrNone(entry: String, status: Int32, why: String) async throws {
         try await withNode { node in
-            try await node.require("endpoint add --network n --name k --ip 10.0.0.9 --id known")
+            try await node.require(
+                "endpoint add --network n --name k --ip 10.0.0.9 --id known --service s"
+            )
             let good = #"{"network": "n", "name": "a", "ip": "10.0.0.1", "id": "a"}"#
             let last = #"{"network": "other", "name": "c", "ip": "10.0.0.3", "id": "c"}"#
             let log = Folder.text(node.log)

@@ -77,16 +77,8 @@ class Flows:
         assert self.worker.daemon
         self.worker.daemon.send_signal(signal.SIGSTOP)
         try:
-            lookup = (
-                "nsenter",
-                f"--net={self.client}",
-                "busybox",
-                "nslookup",
-                "-type=a",
-                "tasks.server.",
-                "127.0.0.11",
-            )
-            until(60, lambda: "10.30." not in run(*lookup, check=False).stdout, pause=0.5)
+            members = "/waggle/v1/members"
+            until(60, lambda: "dead" in [member["state"] for member in self.manager.get(members)], pause=0.5)
             time.sleep(2)
             for talker in talkers:
                 talker.check()
