@@ -139,6 +139,9 @@ def reload(node):
 def restart(node):
     node.stop()
     node.start()
+    # The configuration has opened its port again, so the nodes that once joined it would find it in time.
+    if node not in members:
+        leave_or_join(node)
 
 
 def settle():
