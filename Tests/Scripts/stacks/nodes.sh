@@ -94,11 +94,13 @@ eventually() {
 give_up() {
     local service
     echo "FAILED: $1"
-    tail -n 30 "$work/output" "$work"/?/log
+    tail -n 30 "$work"/?/log
     for service in $(docker service ls -q); do
         docker service ps --no-trunc "$service"
         timeout 5 docker service logs --tail 10 "$service"
     done
+    # The runner keeps only the last lines.
+    tail -v -n 30 "$work/output"
     exit 1
 }
 
