@@ -62,10 +62,11 @@ actor GossipControl {
         try await inTurn { try await $0.startConfigured() }
     }
 
-    /// Joins the nodes that a new configuration names.
-    nonisolated func reload(_ configuration: Configuration) {
+    /// Joins the nodes that only the new configuration names, since any join ends a `waggle leave`.
+    nonisolated func reload(_ configuration: Configuration, after old: Configuration) {
         guard let service, !service.isOfSwarm, let settings = configuration.gossip else { return }
-        service.seek(settings.join)
+        let added = settings.join.filter { old.gossip?.join.contains($0) != true }
+        if !added.isEmpty { service.seek(added) }
     }
 
     /// Replaces the gossip by that of a swarm; later calls change its keys, seeds and networks.
