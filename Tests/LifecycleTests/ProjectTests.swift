@@ -54,7 +54,7 @@ struct ProjectTests {
         "no restore runs again unnamed, and no volume goes that Compose would keep, whatever is edited"
     )
     func edits() {
-        let figures = SwarmWorld.run(Seeds.of(1...60, atLeast: 12).map { edited($0) })
+        let figures = SwarmWorld.run(Seeds.of(1...60, atLeast: 13).map { edited($0) })
         for name in [
             "restores", "take-overs beside an ended restore", "restart", "deleted volumes",
             "resets",
@@ -98,7 +98,7 @@ struct ProjectTests {
     @Test(
         "seeds find a planted mistake",
         arguments: [
-            (SwarmDefect.uncomparedFolder, "without rows", 3),
+            (SwarmDefect.uncomparedFolder, "without rows", 6),
             (.uncheckedScale, "second writer", 1), (.uncheckedStart, "second writer", 1),
             (.hopefulDeploy, "for done beside", 1), (.unorderedStart, "is released before", 1),
         ]
