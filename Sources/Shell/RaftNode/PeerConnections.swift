@@ -195,9 +195,12 @@ struct PeerConnections: ~Copyable {
         }
     }
 
-    /// The distance of the farthest member; a snapshot fills queues, so its connection does not count.
-    var distance: Distance {
-        links.reduce(.local) { $1.isForSnapshots ? $0 : max($0, $1.distance) }
+    /// The distance of one member, or of the farthest; a snapshot fills queues, so its connection does not count.
+    func distance(to member: RaftID?) -> Distance {
+        links.reduce(.local) { farthest, link in
+            link.isForSnapshots || link.peer != member ?? link.peer
+                ? farthest : max(farthest, link.distance)
+        }
     }
 
     /// When to connect next.

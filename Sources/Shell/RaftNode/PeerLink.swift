@@ -33,6 +33,8 @@ final class PeerLink {
     private static let secureMax: UInt64 = 10_000
     /// Between two readings of the round trip, in milliseconds.
     private static let measurePause: UInt64 = 1000
+    /// The lowest of so many readings counts: packets that waited through an outage look like distance.
+    private static let readingsMax = 4
     /// Frames are combined up to this size.
     private static let runBytes = 64 << 10
 
@@ -72,6 +74,7 @@ final class PeerLink {
         var runBytes = 0
         var waitsForRoom = true
         var measuredAt = Moment.zero
+        var readings: [Distance] = []
     }
 
     init(to peer: RaftID, isForSnapshots: Bool, token: UInt64, bytesMax: Int) {
@@ -108,7 +111,9 @@ final class PeerLink {
         guard stage == .up, now.milliseconds(since: channel.measuredAt) >= Self.measurePause,
             let raw = channel.descriptor?.raw
         else { return }
-        distance = Sockets.followDistance(of: raw)
+        channel.readings =
+            channel.readings.suffix(Self.readingsMax - 1) + [Sockets.followDistance(of: raw)]
+        distance = channel.readings.min() ?? .local
         channel.measuredAt = now
     }
 

@@ -122,7 +122,8 @@ struct RaftLoop: ~Copyable {
             for post in posts { handle(post) }
             posts.removeAll(keepingCapacity: true)
             let now = Clock.now()
-            raft.distance = connections.distance
+            // A follower's other connections are idle, so their measurements may be old.
+            raft.distance = connections.distance(to: raft.role == .leader ? nil : raft.leader)
             raft.wakeIfDue(at: now)
             transfers.wakeIfDue(at: now)
             execute()
