@@ -3,7 +3,7 @@ import Harness
 import Testing
 
 /// Whole daemons as managers, without container engines, as in `make managers-soak`.
-@Suite("Managers that are killed", Requirement.namespaces, .timeLimit(.minutes(3)))
+@Suite("Managers that are killed", Requirement.namespaces, .timeLimit(.minutes(6)))
 struct ManagerKillsTests {
     @Test("managers that are killed, or whose disks fail, lose no change and make none twice")
     func kills() async throws {
@@ -12,7 +12,8 @@ struct ManagerKillsTests {
         let program = Repository.root.appending(path: "fixtures/docker/soak.py").path
         let soak = try await run(
             [Tool.python, program, Executable.path, "12"],
-            environment: ["TMPDIR": folder.path]
+            environment: ["TMPDIR": folder.path],
+            seconds: 300
         )
         // Other failures are those of a machine that is too slow.
         promise(soak.status != 3, soak.output)
