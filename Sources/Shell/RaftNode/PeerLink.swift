@@ -33,7 +33,9 @@ final class PeerLink {
     private static let secureMax: UInt64 = 10_000
     /// Between two readings of the round trip, in milliseconds.
     private static let measurePause: UInt64 = 1000
-    /// The lowest of so many readings counts: packets that waited through an outage look like distance.
+    /// The number of recent round-trip times, of which the lowest sets the distance.
+    ///
+    /// Packets that were queued during an outage raise the kernel's round-trip time for some seconds.
     private static let readingsMax = 4
     /// Frames are combined up to this size.
     private static let runBytes = 64 << 10
