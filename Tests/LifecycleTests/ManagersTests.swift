@@ -30,7 +30,10 @@ struct ManagersTests {
         }
         let figures = SwarmWorld.run(three + five)
         for fault in SwarmPlan.faults(managers: 3) { #expect(figures[fault.rawValue] ?? 0 > 0) }
-        let names = ["leaders", "answered", "unanswered", "forwarded", "restored", "down", "left"]
+        let names = [
+            "leaders", "answered", "unanswered", "forwarded", "restored", "down", "left",
+            "former addresses",
+        ]
         for name in names { #expect(figures[name] ?? 0 > 0, "\(name)") }
     }
 

@@ -20,4 +20,22 @@ struct CloudPoolTests {
         )
         #expect(pools.first == CIDR(first))
     }
+
+    @Test(
+        "the pool of projects comes last, without what is routed or near",
+        arguments: [
+            ("192.0.2.0/24", "192.0.2.1", "172.16.128.0/17"),
+            ("172.16.128.0/18", "192.0.2.1", "172.16.192.0/18"),
+            ("192.0.2.0/24", "172.16.0.5", "10.0.0.0/8"),
+        ]
+    )
+    func extra(route: String, address: String, last: String) {
+        let pools = AddressPools.pools(
+            besides: [CIDR(route)].compactMap(\.self),
+            near: [IPAddress(address)].compactMap(\.self),
+            adding: CIDR("172.16.128.0/17"),
+            subnetBits: 24
+        )
+        #expect(pools.first == CIDR("10.0.0.0/8") && pools.last == CIDR(last))
+    }
 }

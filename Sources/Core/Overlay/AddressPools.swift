@@ -34,15 +34,20 @@ package enum AddressPools {
 
     /// The same without the /16 of each private address, unless nothing else is left.
     ///
-    /// A cloud's other subnets are in that block, and are reached by the default route.
+    /// A cloud's other subnets are in that block, and are reached by the default route. The free parts
+    /// of `extra` come last.
     package static func pools(
         besides routes: [CIDR],
         near addresses: [IPAddress],
+        adding extra: CIDR? = nil,
         subnetBits: Int
     ) -> [CIDR] {
         let blocks = addresses.filter { !$0.isV6 }.compactMap { CIDR(around: $0, prefixBits: 16) }
         let apart = pools(besides: routes + blocks, subnetBits: subnetBits)
-        return apart.isEmpty ? pools(besides: routes, subnetBits: subnetBits) : apart
+        if apart.isEmpty { return pools(besides: routes, subnetBits: subnetBits) }
+        guard let extra, extra.prefixBits <= subnetBits else { return apart }
+        let free = parts(of: extra, besides: specific(routes) + blocks + apart, bitsMax: subnetBits)
+        return apart + free.prefix(poolsMax - apart.count)
     }
 
     /// A subnet for the gateway bridge; nil if all are taken.

@@ -12,7 +12,9 @@ extension Cluster {
         out.add("Spec", spec.json)
         out.add("TLSInfo", authority?.json ?? [:])
         out.add("RootRotationInProgress", .bool(rootCA.rotation != nil))
-        out.add("DefaultAddrPool", .strings(addressPools.map { "\($0)" }))
+        // Clients expect Docker's default here, and only projects' networks prefer the other pool.
+        let usual = addressPools.filter { IPAMState.projectPool?.contains($0) != true }
+        out.add("DefaultAddrPool", .strings((usual.isEmpty ? addressPools : usual).map { "\($0)" }))
         out.add("SubnetSize", .integer(subnetBits))
         out.add("DataPathPort", .integer(vxlanPort))
     }

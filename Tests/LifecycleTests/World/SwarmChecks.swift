@@ -25,6 +25,8 @@ struct SwarmChecks {
     var addresses: [TaskID: [IPAddress]] = [:]
     /// Since when an address is used by several tasks that reach each other.
     var clashes: [IPAddress: Moment] = [:]
+    /// The slot or service that got each address last.
+    var owners: [IPAddress: String] = [:]
     /// Members of the managers' log that work, if they are a majority, and since when they are these.
     var majority: (members: Set<RaftID>, since: Moment) = ([], .zero)
     var leaderTerm: Term?

@@ -117,6 +117,7 @@ extension SwarmWorld {
         if plan.hasBuilds { checkBuilds(commands, from: before, to: manager.store.state) }
         checkRun(from: before, to: manager.store.state)
         if plan.hasOperators || plan.hasWrongClocks { return results }
+        checkAllocations(commands, from: before, to: manager.store.state, at: stamp.time)
         if state.rulesVersion != before.rulesVersion { checkRules() }
         for case .setNodeStatus(let id, let status) in commands where status.state == .down {
             if before.node(id)?.status.state != .down { checkIsolation(of: id) }

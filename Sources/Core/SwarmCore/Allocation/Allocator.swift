@@ -8,11 +8,13 @@ import Base
 /// outdated proposal is rejected, and the next turn makes another.
 ///
 /// A turn looks at unallocated objects, not at events, and marks its allocations in its own copy
-/// of the IPAM state. An object that cannot be allocated gets a reason.
+/// of the IPAM state. An object that cannot be allocated gets a reason. Owners of `FormerAddresses`
+/// are served first, and others get these addresses last.
 package struct Allocator: Sendable {
     private let state: ClusterState
     private let time: Timestamp
     private let commandsMax: Int
+    private let former: FormerAddresses
     private var ipamState: IPAMState
     private var commands: [Command] = []
     /// The next time at which a turn can do more without a change of the state.
@@ -32,15 +34,21 @@ package struct Allocator: Sendable {
         let addresses: [String]
     }
 
-    private init(_ state: ClusterState, _ time: Timestamp, _ commandsMax: Int) {
+    private init(
+        _ state: ClusterState,
+        _ former: FormerAddresses,
+        _ time: Timestamp,
+        _ commandsMax: Int
+    ) {
         self.state = state
+        self.former = former
         self.time = time
         self.commandsMax = commandsMax
         ipamState = state.ipamState
     }
 
     /// Returns commands that allocate as much as possible of what is missing, in the order to
-    /// apply them.
+    /// apply them; nothing gets its former addresses.
     package static func proposals(
         for state: ClusterState,
         at time: Timestamp,
@@ -53,12 +61,14 @@ package struct Allocator: Sendable {
     /// state.
     static func turn(
         for state: ClusterState,
+        former: FormerAddresses = FormerAddresses(ClusterState()),
         at time: Timestamp,
         commandsMax: Int
     ) -> (commands: [Command], due: Timestamp?) {
-        var allocator = Allocator(state, time, commandsMax)
+        var allocator = Allocator(state, former, time, commandsMax)
         allocator.allocateNetworks()
         allocator.allocateServices()
+        allocator.allocateHeirs()
         allocator.allocateNodes()
         allocator.allocateTasks()
         return (allocator.commands, allocator.due)
@@ -102,6 +112,8 @@ package struct Allocator: Sendable {
             guard let cluster = state.cluster?.value,
                 let block = draft.nextBlock(
                     of: cluster.addressPools,
+                    isOfProject: network.spec.annotations.labels[ServiceLabel.projectNetwork]
+                        != nil,
                     bits: cluster.subnetBits,
                     besides: network.spec.routedSubnets
                 )
@@ -138,21 +150,29 @@ package struct Allocator: Sendable {
     // MARK: Services
 
     private mutating func allocateServices() {
-        for (id, _) in state.unallocatedServices where !isFull {
-            guard let service = state.service(id) else { continue }
-            switch endpoint(of: service) {
-            case .success(let endpoint):
-                services.insert(id)
-                commands.append(
-                    .allocateService(
-                        id,
-                        service.specVersion,
-                        ports: endpoint.ports,
-                        virtualIPs: endpoint.virtualIPs
-                    )
-                )
-            case .failure(let lack): explain(.service(id), lack.reason, instead: service.reason)
+        for hasClaim in [true, false] {
+            for (id, _) in state.unallocatedServices where !isFull {
+                guard let service = state.find(id),
+                    (former.claim(ofService: service.value.name) != nil) == hasClaim
+                else { continue }
+                allocate(service.value)
             }
+        }
+    }
+
+    private mutating func allocate(_ service: Service) {
+        switch endpoint(of: service) {
+        case .success(let endpoint):
+            services.insert(service.id)
+            commands.append(
+                .allocateService(
+                    service.id,
+                    service.specVersion,
+                    ports: endpoint.ports,
+                    virtualIPs: endpoint.virtualIPs
+                )
+            )
+        case .failure(let lack): explain(.service(service.id), lack.reason, instead: service.reason)
         }
     }
 
@@ -168,7 +188,8 @@ package struct Allocator: Sendable {
                 endpoint.virtualIPs.append(kept)
                 continue
             }
-            switch addresses(draft.pick(network, at: time), in: network) {
+            let claim = former.claim(ofService: service.name)
+            switch addresses(draft.pick(network, claim, among: former, at: time), in: network) {
             case .success(let addresses):
                 guard let first = addresses.first else { continue }
                 endpoint.virtualIPs.append(.init(network: network, address: first))
@@ -225,7 +246,8 @@ package struct Allocator: Sendable {
                     places.append(kept)
                     continue
                 }
-                switch addresses(ipamState.pick(network, at: time), in: network) {
+                switch addresses(ipamState.pick(network, nil, among: former, at: time), in: network)
+                {
                 case .success(let addresses):
                     places.append(TaskAttachment(network: network, addresses: addresses))
                 case .failure(let lack): shortage = lack
@@ -239,16 +261,25 @@ package struct Allocator: Sendable {
         }
     }
 
+    private mutating func allocateHeirs() {
+        for (id, _) in former.heirs where !isFull {
+            guard let task = state.tasks[id], task.value.observed == .new else { continue }
+            allocate(task, former.claim(of: task.value))
+            // What this task lacks, the next one may have a claim on.
+            lack = nil
+        }
+    }
+
     private mutating func allocateTasks() {
-        let tasks = state.tasks
+        let (tasks, heirs) = (state.tasks, former.heirs)
         tasks.visit(.new) { task in
             if isFull { return false }
-            allocate(task)
+            if heirs.isEmpty || !heirs.contains(task.id) { allocate(task, nil) }
             return true
         }
     }
 
-    private mutating func allocate(_ task: Shared<SwarmTask>) {
+    private mutating func allocate(_ task: Shared<SwarmTask>, _ claim: FormerAddresses.Claim?) {
         // A task that is to stop before it started needs no addresses.
         if task.value.desired >= .shutdown { return }
         if let service = task.value.service, state.unallocatedServices.contains(service),
@@ -266,7 +297,7 @@ package struct Allocator: Sendable {
             lack = nil
         }
         if lack == nil {
-            switch takePlaces() {
+            switch takePlaces(claim) {
             case .success(let places): commands.append(.allocateTask(task.id, places))
             case .failure(let found): lack = found
             }
@@ -285,7 +316,9 @@ package struct Allocator: Sendable {
     }
 
     /// Allocates on all networks of the current template, or on none.
-    private mutating func takePlaces() -> Result<[TaskAttachment], Lack> {
+    private mutating func takePlaces(
+        _ claim: FormerAddresses.Claim?
+    ) -> Result<[TaskAttachment], Lack> {
         var places: [TaskAttachment] = []
         places.reserveCapacity(wishes.count)
         for place in wishes.indices {
@@ -294,7 +327,13 @@ package struct Allocator: Sendable {
                 places.append(TaskAttachment(network: network, addresses: []))
                 continue
             }
-            let picked = ipamState.pick(network, wished: wishes[place].addresses, at: time)
+            let picked = ipamState.pick(
+                network,
+                claim,
+                among: former,
+                wished: wishes[place].addresses,
+                at: time
+            )
             if case .success(let addresses) = picked {
                 places.append(TaskAttachment(network: network, addresses: addresses))
                 continue
@@ -358,10 +397,16 @@ extension IPAMState {
     /// Returns nil if the network has no pools.
     mutating func pick(
         _ network: NetworkID,
+        _ claim: FormerAddresses.Claim?,
+        among former: FormerAddresses,
         wished: [String] = [],
         at time: Timestamp
     ) -> Result<[InterfaceAddress], PoolShortage>? {
-        pools.map.modify(network) { $0.pick(wished: wished, at: time) }
+        let own = claim.map { ($0.addresses(in: network), $0.releasedAt) }
+        let claimed = former.claimed.isEmpty ? [:] : former.claimed[network] ?? [:]
+        return pools.map.modify(network) {
+            $0.pick(wished: wished, former: own, besides: claimed, at: time)
+        }
     }
 
     /// Combines a block with its gateway and VXLAN number; nil if no number is left.

@@ -2,9 +2,9 @@ package import Base
 
 /// The work of the managers' leader: it compares desired with actual state and proposes commands.
 ///
-/// All its decisions derive from the state. Delays, failures, the progress of updates and
-/// abandoned restarts follow from the objects and their times, so a new leader continues where the
-/// old one stopped, and repeating a turn is harmless.
+/// Its decisions derive from the state. Delays, failures, the progress of updates and abandoned
+/// restarts follow from the objects and their times, so a new leader continues where the old one
+/// stopped, and repeating a turn is harmless. It loses only the virtual IPs of removed services.
 ///
 ///     state -> orchestrator (tasks) -> allocator (addresses) -> scheduler (nodes) -> proposal
 ///       ^                                                                               |
@@ -54,8 +54,8 @@ package struct Leader: ~Copyable, Engine {
     private var state: ClusterState
     private var orchestrator: Orchestrator
     private var scheduler: Scheduler
-    /// When the allocator can do more without a change of the state.
-    private var allocationDue: Timestamp?
+    /// `due`: when the allocator can do more without a change of the state.
+    private var allocation: (former: FormerAddresses, due: Timestamp?)
     private var idGenerator: IDGenerator
     private var watch: NodeWatch
     private var keyRotation: KeyRotation
@@ -101,6 +101,7 @@ package struct Leader: ~Copyable, Engine {
         calendar = CalendarKeeper(after: newest)
         orchestrator = Orchestrator(state)
         scheduler = Scheduler(state)
+        allocation = (FormerAddresses(state), nil)
         watch = NodeWatch(own: node, at: now)
         keyRotation = KeyRotation(from: clock.time(at: now))
         lastTurn = now
@@ -123,6 +124,7 @@ package struct Leader: ~Copyable, Engine {
             clock.note(state.newestTime, at: now)
             orchestrator = Orchestrator(state)
             scheduler = Scheduler(state)
+            allocation.former = FormerAddresses(state, after: allocation.former)
             hasNews = true
         case .settled:
             isWaiting = false
@@ -178,7 +180,7 @@ package struct Leader: ~Copyable, Engine {
         if refusals.until > lastTurn { return (refusals.until, .due) }
         if orchestrator.hasMore { return (lastTurn, .due) }
         let due = [
-            orchestrator.nextDue, allocationDue, scheduler.nextDue, keyRotation.due(in: state),
+            orchestrator.nextDue, allocation.due, scheduler.nextDue, keyRotation.due(in: state),
             state.volumes.common.moves.map(\.until).min(),
         ].compactMap { $0 }.min()
         return (min(due.map { clock.moment(of: $0) } ?? .distantFuture, watch.nextLook), .due)
@@ -198,6 +200,7 @@ package struct Leader: ~Copyable, Engine {
         }
         orchestrator.note(changes, in: state)
         scheduler.note(changes)
+        allocation.former.note(changes, in: state, at: clock.time(at: now))
         hasNews = true
         refusals.until = .zero
     }
@@ -237,13 +240,14 @@ package struct Leader: ~Copyable, Engine {
             max: max(1, Self.commandsMax / 2 - commands.count)
         )
         let leaving = Set(commands.compactMap(\.leavingTask))
-        let allocation = Allocator.turn(
+        let allocated = Allocator.turn(
             for: state,
+            former: allocation.former,
             at: time,
             commandsMax: Self.commandsMax - commands.count
         )
-        commands += allocation.commands
-        allocationDue = allocation.due
+        commands += allocated.commands
+        allocation.due = allocated.due
         commands += scheduler.proposals(
             for: state,
             at: time,

@@ -26,6 +26,12 @@ extension ServiceLabel {
     package static let projectProfiles = projectPrefix + "profiles"
     /// Set if it stays on the deploying node only because it shares a volume with a service that has to.
     package static let projectFollows = projectPrefix + "follows"
+    /// Why it should run on the deploying node, if its data and its constraints allow that.
+    package static let projectNear = projectPrefix + "near"
+    /// The date at which its image was created.
+    package static let projectImageDate = projectPrefix + "created"
+    /// On a network: its key in the Compose file.
+    package static let projectNetwork = projectPrefix + "network"
     /// The `ImageBuild`s of an image that nodes pull, which the API adds and hides.
     package static let pulledBuilds = projectPrefix + "builds"
 }
@@ -71,6 +77,14 @@ extension Annotations {
 
     var projectNode: NodeID? { labels[ServiceLabel.projectNode].flatMap { NodeID($0) } }
     var projectFolder: String { labels[ServiceLabel.projectFolder] ?? "" }
+}
+
+extension SwarmTask {
+    /// The name that Compose would give to its container; nil outside projects, and without a slot.
+    package var containerName: String? {
+        let service = template.value.serviceAnnotations
+        return slot > 0 && service.isProject ? service.containerName(slot) : nil
+    }
 }
 
 extension ServiceSpec {

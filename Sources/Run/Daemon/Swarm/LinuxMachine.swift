@@ -74,7 +74,13 @@ final class LinuxMachine: Machine {
         let taken = routes + choice.engineSubnets + [gateway].compactMap { $0 }
         let servers = await upstreams().defaults.map(\.address.address) + SandboxFiles.hostServers()
         let own = try NetworkInterfaces.addresses().map(\.address)
-        return (AddressPools.pools(besides: taken, near: own + servers, subnetBits: bits), gateway)
+        let pools = AddressPools.pools(
+            besides: taken,
+            near: own + servers,
+            adding: IPAMState.projectPool,
+            subnetBits: bits
+        )
+        return (pools, gateway)
     }
 
     func networks(of node: RunningNode) -> any TaskNetworks {

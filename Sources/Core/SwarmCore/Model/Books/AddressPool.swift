@@ -61,25 +61,34 @@ package struct AddressPool: Equatable, Sendable {
     }
 
     /// Returns the next address without taking it.
-    func next(at time: Timestamp) -> Finding {
+    func next(besides skipped: [IPAddress: Int] = [:], at time: Timestamp) -> Finding {
         // Very many tasks may wait for an address, so exhaustion must be detected without a
         // search.
         guard highest >= lowest, used < capacity else { return .exhausted }
         if let first = cooling.first, first.until > time, cooling.count >= capacity - used {
             return .cooling
         }
-        if let found = search(from: cursor, through: highest, at: time) { return found }
-        if cursor > lowest, let found = search(from: lowest, through: cursor - 1, at: time) {
+        if let found = search(from: cursor, through: highest, skipped, at: time) { return found }
+        if cursor > lowest, let found = search(from: lowest, through: cursor - 1, skipped, at: time)
+        {
             return found
         }
         return cooling.isEmpty ? .exhausted : .cooling
     }
 
     /// Takes the next address and returns it.
-    mutating func takeNext(at time: Timestamp) -> Finding {
-        let finding = next(at: time)
+    mutating func takeNext(besides skipped: [IPAddress: Int] = [:], at time: Timestamp) -> Finding {
+        let finding = next(besides: skipped, at: time)
         if case .free(let address) = finding { _ = take(address) }
         return finding
+    }
+
+    /// Takes an address for its former owner, who need not wait out the cooldown of its own release.
+    mutating func takeBack(_ address: IPAddress, releasedAt: Timestamp, at time: Timestamp) -> Bool
+    {
+        guard let offset = offset(of: address) else { return false }
+        let own = releasedAt.advanced(by: IPAMState.cooldownSeconds)
+        return coolingUntil[offset] ?? time <= max(own, time) && take(address)
     }
 
     /// Takes the address that was released first if its shorter cooldown is over.
@@ -164,7 +173,12 @@ package struct AddressPool: Equatable, Sendable {
         coolingUntil[one.offset] = one.until
     }
 
-    private func search(from start: UInt64, through end: UInt64, at time: Timestamp) -> Finding? {
+    private func search(
+        from start: UInt64,
+        through end: UInt64,
+        _ skipped: [IPAddress: Int],
+        at time: Timestamp
+    ) -> Finding? {
         var offset = start
         while offset <= end {
             let free = ~(words[offset / 64] ?? 0) >> (offset % 64)
@@ -178,7 +192,9 @@ package struct AddressPool: Equatable, Sendable {
                 UInt64(free.trailingZeroBitCount)
             )
             if overflow || found > end { return nil }
-            if cooling.isEmpty || (coolingUntil[found] ?? time) <= time {
+            if cooling.isEmpty || (coolingUntil[found] ?? time) <= time,
+                skipped.isEmpty || skipped[address(found)] == nil
+            {
                 return .free(address(found))
             }
             if found == end { return nil }

@@ -1,4 +1,4 @@
-import Base
+package import Base
 
 /// The IPAM state of a cluster: addresses, subnets, VXLAN ids and ports in use, with their owners.
 ///
@@ -16,6 +16,9 @@ package struct IPAMState: Equatable, Sendable {
     package static let numbers: ClosedRange<UInt32> = 4096...0xff_ffff
     /// Ports to allocate from if the user names none.
     package static let dynamicPorts: ClosedRange<UInt32> = 30_000...32_767
+
+    /// The pool of projects' networks: programs trust 172.16.0.0/12, and dockerd leaves this part free.
+    package static let projectPool = CIDR(around: .v4(IPv4Address(172, 16, 128, 0)), prefixBits: 17)
 
     struct PortKey: Hashable, Comparable, Sendable {
         let transport: PortConfig.Transport
@@ -50,8 +53,14 @@ package struct IPAMState: Equatable, Sendable {
     /// Returns the next free block of the cluster's pools after the last allocated one,
     /// round-robin.
     ///
-    /// It overlaps one of `routed` only if all free blocks do.
-    func nextBlock(of pools: [CIDR], bits: Int, besides routed: [CIDR]) -> CIDR? {
+    /// A project's network gets the lowest one of `projectPool`, which other networks use last. It
+    /// overlaps one of `routed` only if all free blocks do.
+    func nextBlock(
+        of pools: [CIDR],
+        isOfProject: Bool = false,
+        bits: Int,
+        besides routed: [CIDR]
+    ) -> CIDR? {
         var draft = self
         for block in routed {
             // The map holds no block inside another.
@@ -60,7 +69,13 @@ package struct IPAMState: Equatable, Sendable {
             }
             if draft.takenBlock(overlapping: block) == nil { draft.blocks[block] = NetworkID.none }
         }
-        return draft.nextBlock(of: pools, bits: bits) ?? nextBlock(of: pools, bits: bits)
+        let ofProjects = pools.filter { Self.projectPool?.contains($0) == true }
+        for state in [draft, self] {
+            let lowest = ofProjects.compactMap { state.free(in: $0, bits: bits, after: nil) }.first
+            let next = state.nextBlock(of: pools.filter { !ofProjects.contains($0) }, bits: bits)
+            if let block = isOfProject ? lowest ?? next : next ?? lowest { return block }
+        }
+        return nil
     }
 
     private func nextBlock(of pools: [CIDR], bits: Int) -> CIDR? {

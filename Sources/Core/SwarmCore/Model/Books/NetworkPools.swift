@@ -23,9 +23,12 @@ package struct NetworkPools: Equatable, Sendable {
     /// one; all or none.
     ///
     /// `wished`: addresses that the service's spec requests. Each replaces the picked address of
-    /// its family.
+    /// its family. So does a `former` address, if nobody else has it or had it lately. `claimed` ones
+    /// are picked last.
     mutating func pick(
         wished: [String] = [],
+        former: (addresses: [InterfaceAddress], releasedAt: Timestamp)? = nil,
+        besides claimed: [IPAddress: Int] = [:],
         at time: Timestamp
     ) -> Result<[InterfaceAddress], PoolShortage> {
         var picked: [InterfaceAddress] = []
@@ -39,6 +42,17 @@ package struct NetworkPools: Equatable, Sendable {
         }
         for isV6 in [false, true] where isV6 ? hasV6 : hasV4 {
             if picked.contains(where: { $0.address.isV6 == isV6 }) { continue }
+            if let former, let own = former.addresses.first(where: { $0.address.isV6 == isV6 }),
+                let place = place(offering: own.address),
+                pools[place].takeBack(own.address, releasedAt: former.releasedAt, at: time)
+            {
+                picked.append(interface(own.address, at: place))
+                continue
+            }
+            if !claimed.isEmpty, let other = pickOne(isV6: isV6, besides: claimed, at: time) {
+                picked.append(other)
+                continue
+            }
             switch pickOne(isV6: isV6, at: time) {
             case .success(let address): picked.append(address)
             case .failure(let shortage):
@@ -83,6 +97,19 @@ package struct NetworkPools: Equatable, Sendable {
     mutating func release(_ address: IPAddress, at time: Timestamp, cooldown: Int64) -> Bool {
         guard let place = place(holding: address) else { return false }
         return pools[place].release(address, at: time, cooldown: cooldown)
+    }
+
+    private mutating func pickOne(
+        isV6: Bool,
+        besides claimed: [IPAddress: Int],
+        at time: Timestamp
+    ) -> InterfaceAddress? {
+        for place in pools.indices where pools[place].subnet.block.network.isV6 == isV6 {
+            if case .free(let address) = pools[place].takeNext(besides: claimed, at: time) {
+                return interface(address, at: place)
+            }
+        }
+        return nil
     }
 
     private mutating func pickOne(
