@@ -305,7 +305,7 @@ package struct NetworkRecords {
     }
 
     private func gather(_ service: DeclaredService, for owner: Owner, _ gathered: inout Gathered) {
-        guard let vip = service.vip else { return }
+        guard let vip = service.vip, service.firstReplica != owner.name else { return }
         if service.name == owner.name || service.aliases.contains(owner.name) {
             gathered.add([.v4(vip)], .active, ttl: policy.vipTTL)
         } else if owner.address != nil,
@@ -327,6 +327,12 @@ package struct NetworkRecords {
         if let target = endpoint.target {
             if names(of: endpoint).contains(name) {
                 gathered.targets.append(Candidate(value: target, condition: condition))
+            }
+            return
+        }
+        if aliases.contains(name), let service = declared(endpoint), service.firstReplica == name {
+            if service.replicaName(of: endpoint) == name {
+                gathered.add(endpoint.addresses, condition, ttl: policy.taskTTL)
             }
             return
         }
@@ -360,6 +366,10 @@ package struct NetworkRecords {
         if owner.offer != nil, !hasOnlyOwnNames { offer(endpoint, owner, &gathered) }
     }
 
+    private func declared(_ endpoint: Endpoint) -> DeclaredService? {
+        endpoint.service.flatMap { directory.service(named: $0.name) }
+    }
+
     /// Compares without creating a name from the id.
     private static func shortID(_ endpoint: Endpoint, is name: DomainName) -> Bool {
         guard let id = endpoint.containerID else { return false }
@@ -374,8 +384,11 @@ package struct NetworkRecords {
                 gathered.pointers.append(target)
             }
         }
-        let chosen = endpoint.service.flatMap { directory.service(named: $0.name)?.reverseName }
-        if endpoint.addresses.contains(address) { add(chosen ?? endpoint.name) }
+        let known = declared(endpoint)
+        let chosen = known?.reverseName
+        if endpoint.addresses.contains(address) {
+            add(chosen ?? known?.replicaName(of: endpoint) ?? endpoint.name)
+        }
         if let service = endpoint.service, service.virtualAddresses.contains(address) {
             add(chosen ?? service.name)
         }

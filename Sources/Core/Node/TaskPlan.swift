@@ -253,6 +253,10 @@ package struct TaskPlan: Sendable {
             } else {
                 let service = task.template.value.serviceAnnotations.name
                 if task.slot > 0 { aliases.insert("\(service).\(task.slot)", at: 0) }
+                // The first replica's name is its service's alias; see `DeclaredService.firstReplica`.
+                if task.slot > 1, !network.spec.isIngress, let own = task.containerName {
+                    aliases.append(own)
+                }
                 addService(to: &endpoint, on: network.id)
                 // Its hostname is its service's alias, and a proxy would keep this address beyond the task.
                 if isOfProject, endpoint.vip != nil {
@@ -348,6 +352,7 @@ extension Assignment {
                 declared.stack = service.stack
                 declared.isSingle = service.isSingle
                 declared.reverseName = domain(service.reverseName)
+                declared.firstReplica = domain(service.firstReplica)
                 declared.prefersLocal = services[service.id]?.prefersLocal ?? false
                 for case .v4(let vip) in service.virtualIPs.map(\.address) { declared.vip = vip }
                 return declared

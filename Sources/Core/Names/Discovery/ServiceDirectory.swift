@@ -15,10 +15,23 @@ package struct DeclaredService: Hashable, Sendable {
     package var isSingle = false
     /// The target of the PTR records of its virtual IP and of its tasks; nil for their own names.
     package var reverseName: DomainName?
+    /// The alias that leads only to the task in slot 1, such as `shop-web-1`; nil with one replica.
+    ///
+    /// Managers decide this, so that the name follows a change of scale without new tasks.
+    package var firstReplica: DomainName?
 
     package init(id: String, name: DomainName) {
         self.id = id
         self.name = name
+    }
+
+    /// The name that has a task's slot in place of the 1 of `firstReplica`, if the task answers to it.
+    func replicaName(of task: Endpoint) -> DomainName? {
+        guard let firstReplica, task.name.bytes.starts(with: name.bytes) else { return nil }
+        let rest = task.name.bytes.dropFirst(name.bytes.count)
+        let slot = String(decoding: rest.dropFirst().prefix(Int(rest.first ?? 0)), as: UTF8.self)
+        if slot == "1" { return firstReplica }
+        return task.taskAliases.first { "\($0)" == "\(firstReplica)".dropLast() + slot }
     }
 
     /// Every name that exists because of the service.
@@ -106,7 +119,8 @@ extension Registry {
                 touch(service.names, of: network, &effect)
                 // Its tasks may have aliases that the service has no more.
                 let tasks = sources(of: service.name, in: network)
-                for task in tasks where !task.ports.isEmpty || service.reverseName != nil {
+                let hasReverseNames = service.reverseName ?? service.firstReplica != nil
+                for task in tasks where !task.ports.isEmpty || hasReverseNames {
                     touch(task, &effect)
                 }
                 let names = tasks.flatMap(\.aliases)

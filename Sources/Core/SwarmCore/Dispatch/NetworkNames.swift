@@ -14,6 +14,8 @@ package struct ServiceNames: Hashable, Sendable {
     package var isSingle = false
     /// The reverse name of its virtual IP and of its task; empty for the usual ones.
     package var reverseName = ""
+    /// The alias that means only the first of a project's several replicas; empty without one.
+    package var firstReplica = ""
 
     package init(id: ServiceID) { self.id = id }
 }
@@ -57,6 +59,12 @@ extension Service {
                 names.reverseName =
                     attachment.aliases.first { $0 == spec.annotations.containerName(1) }
                     ?? attachment.aliases.first { $0 == spec.annotations.composeName } ?? name
+            }
+            if case .replicated(2...)? = spec.mode, spec.annotations.isProject,
+                spec.annotations.labels[ServiceLabel.projectContainer] == nil
+            {
+                let first = spec.annotations.containerName(1)
+                if attachment.aliases.contains(first) { names.firstReplica = first }
             }
             names.virtualIPs = (endpoint?.virtualIPs ?? []).filter { $0.network == network }
                 .map(\.address)

@@ -278,6 +278,7 @@ extension ServiceNames: WireMessage {
         coder.address(5, &virtualIPs)
         coder.flag(6, &isSingle)
         coder.text(7, &reverseName)
+        coder.text(8, &firstReplica)
     }
 }
 
