@@ -72,6 +72,83 @@ final class StackTests {
         #expect(isAdvised == ["running", "data", "placed"].contains(kind))
     }
 
+    @Test("a proxy that reads the socket through another service of its project counts too")
+    func socketProxy() throws {
+        around.hostnames = ["n1": "one", "n2": "two"]
+        around.networks = [["Name": "edge", "Id": "e", "Scope": "swarm"]]
+        project["networks"] = ["default": ["name": "edge", "external": true]]
+        try add("web")
+        let mounts: JSONValue = [["Type": "bind", "Source": "/run/docker.sock"]]
+        let labels: JSONValue = ["waggle.project.node": "n2", "com.docker.stack.namespace": "edge"]
+        let templates: [JSONValue] = [
+            ["ContainerSpec": ["Mounts": mounts]], ["Networks": [["Target": "e"]]],
+        ]
+        around.services = templates.map {
+            DeployedService(["Spec": ["Name": "edge_x", "Labels": labels, "TaskTemplate": $0]])
+        }
+        #expect(stack.text().contains("node.id==n2"))
+        around.services = []
+        let own: JSONValue = [
+            "com.docker.compose.project": "edge", "com.docker.compose.oneoff": "False",
+        ]
+        around.containers = [
+            ["Labels": own, "Mounts": mounts],
+            ["Labels": own, "NetworkSettings": ["Networks": ["edge": [:]]]],
+        ]
+        #expect(stack.text().contains("node.id==n1"))
+    }
+
+    @Test(
+        "a service that means this machine is marked",
+        arguments: [
+            (
+                #""logging": {"driver": "syslog", "options": {"syslog-address": "udp://127.0.0.1:514"}}"#,
+                true
+            ),
+            (
+                #""logging": {"driver": "syslog", "options": {"syslog-address": "udp://localhost:5000"}}"#,
+                true
+            ),
+            (
+                #""logging": {"driver": "syslog", "options": {"syslog-address": "tcp://localhost:5000"}}"#,
+                false
+            ),
+            (
+                #""logging": {"driver": "syslog", "options": {"syslog-address": "udp://127.example.org"}}"#,
+                false
+            ),
+            (
+                #""logging": {"driver": "loki", "options": {"loki-url": "http://a:b@[::1]:3100/push"}}"#,
+                true
+            ),
+            (#""logging": {"driver": "fluentd"}"#, true),
+            (#""logging": {"driver": "fluentd"}, "deploy": {"mode": "global"}"#, false),
+            (#""environment": {"A": "postgres://172.17.0.1:5432/a"}"#, true),
+            (#""environment": {"A": "172.17.0.10 127.0.0.1"}"#, false),
+            (#""command": ["run", "--host=172.17.0.1"]"#, true),
+            (#""extra_hosts": ["host=172.17.0.1"]"#, true),
+        ]
+    )
+    func near(keys: String, isNear: Bool) throws {
+        around.networks = [["Name": "bridge", "IPAM": ["Config": [["Subnet": "172.17.0.0/16"]]]]]
+        try add("collector", #""ports": [{"target": 514, "published": "5000"}]"#)
+        try add("web", keys)
+        #expect(
+            try mapped("web", "deploy", "labels", "waggle.project.near").map { _ in true } ?? false
+                == isNear
+        )
+    }
+
+    @Test("what is true of every service is one note without names")
+    func commonNotes() throws {
+        for name in ["db", "web"] { try add(name, #""cpu_shares": 512"#) }
+        #expect(stack.remarks.map(\.subject) == ["all services"])
+        #expect(stack.differences.count == 2 && !stack.differences.joined().contains("web"))
+        try add("job", #""restart": "no""#)
+        #expect(stack.remarks.map(\.subject) == ["service db", "service web"])
+        #expect(stack.differences.map { $0.hasPrefix("db, web: ") } == [false, true])
+    }
+
     /// Copies of a document, in each of which one value is changed.
     private func variants(
         of json: JSONValue,

@@ -41,8 +41,15 @@ package struct DeployedService: Sendable {
     }
 
     /// The node of a project's service that mounts Docker's socket, and so sees only the tasks there.
-    package var socketNode: String? {
+    var socketNode: String? {
         mounts("bind").contains(where: \.source.isEngineSocket) ? label(Self.nodeLabel) : nil
+    }
+
+    func publishesOnEveryNode(_ port: String, _ transport: String) -> Bool {
+        (spec["EndpointSpec"]?["Ports"]).elements.contains {
+            $0["PublishedPort"].text == port && $0["Protocol"].text == transport
+                && ($0["PublishMode"] != "host" || mode == "global" && constraints.isEmpty)
+        }
     }
 
     var networkIDs: [String] {

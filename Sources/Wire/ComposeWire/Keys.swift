@@ -18,9 +18,11 @@ final class Keys {
         "use_api_socket": "mount /var/run/docker.sock",
     ]
 
-    static let ownProject =
-        "give the service a project of its own for 'docker compose', and put both on an external network from 'docker network create -d overlay --attachable'"
+    static let externalNetwork =
+        "an external network from 'docker network create -d overlay --attachable'"
 
+    /// Whether the object is a service on the host's network, which can join no other.
+    var isOnHost = false
     let json: JSONValue
     private let subject: String
     private let path: String
@@ -30,6 +32,14 @@ final class Keys {
 
     init(_ json: JSONValue?, of subject: String, at path: String = "") {
         (self.json, self.subject, self.path) = (json ?? .null, subject, path)
+    }
+
+    /// How to keep a key that a swarm does not support.
+    var ownProject: String {
+        "give the service a project of its own for 'docker compose'"
+            + (isOnHost
+                ? "; other services reach it at this node's address"
+                : ", and put both on \(Self.externalNetwork)")
     }
 
     /// Reads a key; nil if it is missing or null.
@@ -97,7 +107,7 @@ final class Keys {
         }
         let refusals = unread.map { member in
             let advice =
-                Self.advice[member.key] ?? "remove it, or \(Self.ownProject)"
+                Self.advice[member.key] ?? "remove it, or \(ownProject)"
             return Remark(
                 kind: .refusal,
                 subject: subject,

@@ -22,3 +22,17 @@ package struct Remark: Hashable, Sendable, CustomStringConvertible {
         [subject, key, text].filter { $0 != "" }.joined(separator: ": ")
     }
 }
+
+extension [Remark] {
+    /// With one note in place of those that each of several services has alike.
+    func merged(forAll count: Int) -> [Remark] {
+        let common = map { own in
+            own.kind == .note && own.subject.hasPrefix("service ")
+                ? Remark(kind: .note, subject: "all services", key: own.key, text: own.text) : own
+        }
+        let counts = Dictionary(common.map { ($0, 1) }, uniquingKeysWith: +)
+        var seen: Set<Remark> = []
+        return zip(self, common).map { count > 1 && counts[$1] == count ? $1 : $0 }
+            .filter { seen.insert($0).inserted }
+    }
+}

@@ -43,6 +43,7 @@ package struct Stack: Sendable {
         differences = Differences.lines(for: all)
         var seen: Set<Remark> = []
         remarks = mapping.keys.remarks.filter { seen.insert($0).inserted }
+            .merged(forAll: project.serviceNames.count)
         (services, contents, document) = (all.map(\.summary), mapping.contents, mapping.stack)
     }
 

@@ -62,6 +62,11 @@ package struct Surroundings: Sendable {
     /// An empty machine in an empty swarm.
     package init(node: String, folder: String) { (self.node, self.folder) = (node, folder) }
 
+    /// Whether a project's service or one of Compose's containers mounts Docker's socket.
+    package var hasSocketMount: Bool {
+        services.contains { $0.socketNode != nil } || containers.contains(where: \.mountsSocket)
+    }
+
     /// The constraint that keeps a service on this node.
     var here: JSONValue { .string("node.id==\(node)") }
 }

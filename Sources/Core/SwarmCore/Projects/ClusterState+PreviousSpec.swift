@@ -6,7 +6,8 @@ extension ServiceSpec {
             ServiceLabel.sharesVolumes, ServiceLabel.pulledBuilds, ServiceLabel.projectService,
             ServiceLabel.projectContainer, ServiceLabel.projectExpose, ServiceLabel.projectRestarts,
             ServiceLabel.projectCheck, ServiceLabel.projectFiles, ServiceLabel.projectNetworks,
-            ServiceLabel.projectProfiles, ServiceLabel.projectFollows,
+            ServiceLabel.projectProfiles, ServiceLabel.projectFollows, ServiceLabel.projectNear,
+            ServiceLabel.projectImageDate,
         ] {
             same.annotations.labels[key] = other.annotations.labels[key]
         }

@@ -52,6 +52,7 @@ package struct DeployCheck: Sendable {
         known.resets = reset?.hasWork == true ? reset?.names : nil
         known.version = before.applied.raw
         known.notes = [ProjectDefaults.note(for: written, after: before)].compactMap(\.self)
+        known.notes += written.compactMap(before.placementNote)
         known.notes += written.filter(\.isStopped).map {
             "\($0.spec.annotations.composeName) is stopped, and a deploy starts it"
         }

@@ -89,8 +89,11 @@ struct DeployReport {
             )
         }
         Console.tell("\n" + table.text)
-        for service in stack.services {
-            if let reason = service.tie {
+        let ties = stack.services.map(\.tie)
+        if ties.count > 1, let reason = ties[0], ties.allSatisfy({ $0 == reason }) {
+            Console.tell("each service stays on this node: \(reason)")
+        } else {
+            for case (let service, let reason?) in zip(stack.services, ties) {
                 Console.tell("\(service.name) stays on this node: \(reason)")
             }
         }

@@ -43,7 +43,7 @@ extension Surroundings {
         for node in try await daemon.nodes() { hostnames[node.id] = node.description.hostname }
         self.networks = try await networks.map(\.json)
         self.containers = try await containers.fields()
-        guard services.contains(where: { $0.socketNode != nil }) else { return }
+        guard hasSocketMount else { return }
         for home in try await daemon.swarm("volumes").arrayValue ?? [] {
             for volume in [String](reading: home["volumes"]) {
                 homes[volume, default: []].insert(home["node"]?.stringValue ?? "")

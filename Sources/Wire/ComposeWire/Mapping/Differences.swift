@@ -2,26 +2,26 @@ import JSONWire
 
 /// What differs from Compose for services whose keys are all supported.
 enum Differences {
-    /// One line for each difference, with all new services that it concerns.
+    /// One line for each difference, with the new services that it concerns, unless these are all.
     static func lines(for services: [ServiceMapping]) -> [String] {
         func line(_ text: String, if applies: (ServiceMapping) -> Bool) -> String? {
             let names = services.filter { $0.old == nil && applies($0) }.map(\.name)
-            return names.isEmpty ? nil : "\(names.joined(separator: ", ")): \(text)"
+            if names.isEmpty { return nil }
+            return names.count == services[0].shared.project.services.count
+                ? text : "\(names.joined(separator: ", ")): \(text)"
         }
         return [
-            line(
-                "a restart or reboot starts a new container, so keep files that have to last in volumes"
-            ) {
-                $0.restarts && !$0.json["read_only"].isSet
-            },
+            services.contains { $0.old == nil && $0.restarts && !$0.json["read_only"].isSet }
+                ? "a restart or reboot starts a new container, so keep files that have to last in volumes"
+                : nil,
             line("without restart, a command that fails runs again; restart: \"no\" runs it once") {
                 $0.restarts && !$0.keys.json["restart"].isSet
                     && !$0.deploy.json["restart_policy"].isSet
             },
             line(
-                "the name has one virtual IP; deploy: endpoint_mode: dnsrr gives it each replica's address"
+                "the name has one virtual IP; tasks.NAME has each replica's address"
             ) {
-                $0.replicas > 1 && !$0.deploy.json["endpoint_mode"].isSet && !$0.json["ports"].isSet
+                $0.replicas > 1 && !$0.deploy.json["endpoint_mode"].isSet
             },
             line("a config with content is read-only; let the program change a copy") { service in
                 service.keys.json["configs"].elements.contains {

@@ -1,4 +1,5 @@
 import JSONWire
+import SwarmCore
 
 /// The project's networks become overlay networks.
 extension ProjectMapping {
@@ -33,6 +34,7 @@ extension ProjectMapping {
                 "another network of the project is named \(name) too; rename one"
             )
         }
+        network.set(["labels", ServiceLabel.projectNetwork], to: .string(key))
         if let existing, !isExternal { compare(network, with: existing, keys) }
         if (existing?["Internal"] ?? network["internal"]).isSet { internalNetworks.insert(key) }
         // As in Compose, projects that name the same network share it.
@@ -45,15 +47,10 @@ extension ProjectMapping {
     }
 
     private func settings(_ keys: Keys) -> JSONValue {
-        var network = keys.copy("internal", "labels")
+        var network = keys.copy("internal", "labels", "attachable")
         network["driver"] = "overlay"
         keys.accept("enable_ipv4", as: true)
         var ipv6Key = keys["enable_ipv6"].isSet ? "enable_ipv6" : nil
-        keys.drop(
-            "attachable",
-            because:
-                "otherwise 'docker compose up' could start a second container on a volume in use"
-        )
         switch keys["driver"].text {
         case "overlay": network["driver_opts"] = keys["driver_opts"]
         case "", "bridge":
@@ -116,6 +113,13 @@ extension ProjectMapping {
                 }
             ),
         ]
+        if network["attachable"].isSet, !existing["Attachable"].isSet {
+            keys.tell(
+                .note,
+                "attachable",
+                "\(existing["Name"].text) exists without it, and cannot change; run 'waggle project down -p \(project.name)', which keeps the volumes, and deploy again"
+            )
+        }
         for (key, isEqual) in checks where !isEqual {
             keys.tell(
                 .obstacle,

@@ -43,6 +43,7 @@ final class ProjectMapping {
         for service in all { service.mapLinks(among: all) }
         for service in all { service.mapDependencies(among: all) }
         spreadTies(among: all)
+        NearServices(services: all, project: self).apply()
         ProxyPlacement(services: all, project: self).apply()
         for service in all {
             if let twin = all.first(where: {
@@ -75,7 +76,10 @@ final class ProjectMapping {
     /// Keeps the services on this node that have to be where another one is.
     private func spreadTies(among all: [ServiceMapping]) {
         if let watcher = all.first(where: \.hasDockerSocket) {
-            for service in all { service.tie("\(watcher.name) may look for it at Docker's socket") }
+            for service in all {
+                service.summary.tie =
+                    "\(watcher.name) mounts Docker's socket, which shows only this node's tasks"
+            }
         }
         var open = all.filter { $0.summary.tie != nil }.map { ($0.name, $0.localVolumes) }
         while let (name, mounted) = open.popLast() {

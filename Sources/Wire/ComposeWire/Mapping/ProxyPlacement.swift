@@ -1,4 +1,5 @@
 import JSONWire
+import SwarmCore
 
 /// Runs new services beside a proxy of another project that looks for them at Docker's socket.
 struct ProxyPlacement {
@@ -9,8 +10,7 @@ struct ProxyPlacement {
 
     func apply() {
         for service in services where !isRoutedAsService(service) {
-            guard let proxy = proxy(of: service), let node = proxy.socketNode,
-                let host = around.hostnames[node]
+            guard let (proxy, node) = proxy(of: service), let host = around.hostnames[node]
             else { continue }
             let constraint = JSONValue.string("node.id==\(node)")
             let named = constraints(of: service).map { $0.text.filter { $0 != " " } }
@@ -19,7 +19,7 @@ struct ProxyPlacement {
             {
                 continue
             }
-            let group = sharers(of: service)
+            let group = service.sharers(among: services)
             if group.allSatisfy({ mayFollow($0, constraint, to: host) }) {
                 for member in group {
                     member.json.add(constraint, to: ["deploy", "placement", "constraints"])
@@ -28,13 +28,13 @@ struct ProxyPlacement {
                 service.keys.tell(
                     .note,
                     "networks",
-                    "it runs on \(host), where \(proxy.name) finds it at Docker's socket"
+                    "it runs on \(host), where \(proxy) finds it at Docker's socket"
                 )
             } else if around.hostnames.count > 1 {
                 service.keys.tell(
                     .note,
                     "networks",
-                    "\(proxy.name) finds it at Docker's socket only while it runs on \(host); "
+                    "\(proxy) finds it at Docker's socket only while it runs on \(host); "
                         + advice(for: service, host)
                 )
             }
@@ -42,22 +42,51 @@ struct ProxyPlacement {
     }
 
     private func advice(for service: ServiceMapping, _ host: String) -> String {
-        if service.summary.tie != nil { return "deploy both projects on one node" }
+        if service.summary.tie ?? service.label(ServiceLabel.projectNear) != nil {
+            return "deploy both projects on one node"
+        }
         let move =
             ", deploy with --detach, and run 'waggle volume move \(service.fullName).1 \(host)'"
         return "set deploy: placement: constraints to [node.hostname==\(host)]"
             + (hasData(service, outside: host) ? move : "")
     }
 
-    private func proxy(of service: ServiceMapping) -> DeployedService? {
+    /// What is on one of the service's networks, and belongs to a project that mounts the socket.
+    ///
+    /// The proxy itself may reach that socket through another service.
+    private func proxy(of service: ServiceMapping) -> (name: String, node: String)? {
         let names = service.json["networks"].members.map {
             (project.stack["networks"]?[$0.key]?["name"]).text
         }
         let ids = around.networks.filter { names.contains($0["Name"].text) }.map { $0["Id"].text }
-        return around.services.first {
-            $0.stack != project.project.name && $0.socketNode != nil
-                && $0.networkIDs.contains(where: ids.contains)
+        let others = around.services.filter { $0.stack != project.project.name }
+        for watcher in others {
+            guard let node = watcher.socketNode,
+                let proxy = ([watcher] + others).first(where: {
+                    $0.stack == watcher.stack && $0.networkIDs.contains(where: ids.contains)
+                })
+            else { continue }
+            return (proxy.name, node)
         }
+        return composeProxy(on: names).map { ($0, around.node) }
+    }
+
+    /// The same among this node's containers of `docker compose up`.
+    private func composeProxy(on networks: [String]) -> String? {
+        func name(ofProject container: JSONValue) -> String {
+            (container["Labels"]?[ComposeLabel.project]).text
+        }
+        let plain = around.containers.filter {
+            $0["Labels"]?[ComposeLabel.oneOff] == "False"
+                && $0["Labels"]?["com.docker.swarm.task.id"] == .none
+        }
+        let watching = plain.filter(\.mountsSocket).map(name)
+        return plain.first { container in
+            watching.contains(name(ofProject: container))
+                && (container["NetworkSettings"]?["Networks"]).members.contains {
+                    networks.contains($0.key)
+                }
+        }.map { String($0["Names"].texts.first?.dropFirst() ?? "") }
     }
 
     /// A proxy that reads the labels of services finds their tasks on every node.
@@ -71,23 +100,15 @@ struct ProxyPlacement {
         (service.json["deploy"]?["placement"]?["constraints"]).elements
     }
 
-    /// The service, and those that have to run on its node because of their volumes.
-    private func sharers(of service: ServiceMapping) -> [ServiceMapping] {
-        var group = [service]
-        while let next = services.first(where: { other in
-            !group.contains { $0 === other }
-                && group.flatMap(\.localVolumes).contains(where: other.localVolumes.contains)
-        }) { group.append(next) }
-        return group
-    }
-
     private func mayFollow(
         _ service: ServiceMapping,
         _ constraint: JSONValue,
         to host: String
     ) -> Bool {
         service.summary.tie == nil && service.json["deploy"]?["placement"] == .none
-            && !service.deploy.json["mode"].text.hasPrefix("global")
+            && (service.label(ServiceLabel.projectNear) == nil
+                || around.hostnames[around.node] == host)
+            && !service.isGlobal
             && service.old?.constraints.contains(constraint) != false
             && !hasData(service, outside: host)
     }
@@ -104,4 +125,9 @@ extension String {
     var isEngineSocket: Bool {
         ["/docker.sock", "/podman.sock", "/waggle.sock"].contains(where: hasSuffix)
     }
+}
+
+extension JSONValue {
+    /// For a container in a list.
+    var mountsSocket: Bool { self["Mounts"].elements.contains { $0["Source"].text.isEngineSocket } }
 }

@@ -72,15 +72,30 @@ extension ServiceMapping {
             (key, network) = ("\(name.asSwarmName)-none", ["internal": true])
             shared.internalNetworks.insert(key)
             keys.tell(.note, "network_mode", "it gets an internal network of its own")
-        default:
-            return keys.tell(
-                .refusal,
-                "network_mode",
-                "a task cannot use \(networkMode); put the services on one network, or \(Keys.ownProject)"
-            )
+        default: return refuse("network_mode")
         }
         shared.stack.set(["networks", key], to: network)
         json["networks"] = [key: [:]]
+    }
+
+    func refuseSharedNamespaces() {
+        if networkMode == "host" { keys.isOnHost = true }
+        for key in ["pid", "ipc"] where !["", "private", "shareable"].contains(keys.json[key].text)
+        {
+            refuse(key)
+        }
+    }
+
+    /// Without the key, a service would run, but outside its VPN or blind to what it should watch.
+    private func refuse(_ key: String) {
+        let value = keys[key].text
+        let parts = value.split(separator: ":", maxSplits: 1)
+        var advice = keys.ownProject
+        if parts.count == 2, ["service", "container"].contains(parts[0]) {
+            advice =
+                "move \(name) and \(parts[1]) together into a project of their own for 'docker compose', where \(parts[1]) can join \(Keys.externalNetwork)"
+        }
+        keys.tell(.refusal, key, "a task cannot use \(value); \(advice)")
     }
 
     /// A link's name becomes an alias of the other service.

@@ -69,6 +69,7 @@ final class ServiceMapping {
         mapHealthCheck()
         mapLimits()
         mapSecurity()
+        refuseSharedNamespaces()
         mapLifetime()
         mapPlatform()
         var container = json
@@ -79,6 +80,10 @@ final class ServiceMapping {
         fingerprint = "\(container)".fingerprint
         set(label: DeployedService.nodeLabel, to: around.node)
         set(label: DeployedService.folderLabel, to: around.folder)
+        set(
+            label: ServiceLabel.projectImageDate,
+            to: image?["Created"]?.stringValue ?? old?.label(ServiceLabel.projectImageDate)
+        )
         for path in around.options.files { extend(label: ServiceLabel.projectFiles, by: path) }
         let defaults = ProjectDefaults.labels.filter { label($0.key) == nil }
         for (key, value, _) in defaults {
@@ -92,6 +97,18 @@ final class ServiceMapping {
         var logging = keys.object("logging").copy("driver", "options")
         logging["driver"] = logging["driver"] ?? .string(around.engine.logDriver)
         json["logging"] = logging
+    }
+
+    var isGlobal: Bool { deploy.json["mode"].text.hasPrefix("global") }
+
+    /// The service, and those that have to run on its node because of their volumes.
+    func sharers(among all: [ServiceMapping]) -> [ServiceMapping] {
+        var group = [self]
+        while let next = all.first(where: { other in
+            !group.contains { $0 === other }
+                && group.flatMap(\.localVolumes).contains(where: other.localVolumes.contains)
+        }) { group.append(next) }
+        return group
     }
 
     /// Keeps the service on this node; the first reason is shown.

@@ -92,7 +92,11 @@ struct BuildRequest {
         after old: Service?
     ) throws(DockerFault) -> (notes: [String], commands: [Command]) {
         // Only with the build is it known whether the tasks are replaced.
-        defer { spec.settleDefaults(after: old) }
+        defer {
+            let isDeploy = spec.annotations.labels[ProjectDefaults.marker] != nil
+            spec.settleDefaults(after: old)
+            if isDeploy { call.state.settlePlacement(of: &spec, after: old) }
+        }
         guard var container = spec.task.container, call.request.parameter("rollback") != "previous"
         else { return ([], []) }
         defer { spec.task.runtime = .container(container) }
