@@ -104,7 +104,9 @@ package struct DockerRoutes: Sendable {
             }
             return SwarmLogs(swarm: swarm, manager: manager, request: request).answer
         case .events(let wanted):
-            let slots = ProjectFilter(docker) == nil ? nil : manager?.events.slots
+            let hasProject = ProjectFilter(docker) != nil
+            let namesSlot = wanted.containers.contains { !state.slots(named: $0).isEmpty }
+            let slots = hasProject || namesSlot ? manager?.events.slots : nil
             let sources = [slots, manager?.events.log, swarm.parts?.node.containers.events.log]
                 .compactMap {
                     $0.map { EventLog.Reader($0, hasHistory: wanted.since != nil) }
@@ -117,7 +119,7 @@ package struct DockerRoutes: Sendable {
             return SwarmEvents(
                 sources: sources,
                 describe: { [swarm] event in
-                    let projects = slots == nil ? [] : swarm.manager?.state.projects ?? []
+                    let projects = hasProject ? swarm.manager?.state.projects ?? [] : []
                     return ProjectFilter.isTask(
                         labelled: event["Actor"]?["Attributes"],
                         of: projects

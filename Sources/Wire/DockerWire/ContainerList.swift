@@ -1,6 +1,6 @@
 package import JSONWire
 import Overlay
-import SwarmCore
+package import SwarmCore
 
 /// A request of `docker ps`: the engine lists, and this node filters by what only it knows.
 package struct ContainerList: Sendable {
@@ -11,6 +11,9 @@ package struct ContainerList: Sendable {
     private let filters: Filters
     /// The engine's own limit would count pause containers.
     private let limit: Int
+    private let includesStopped: Bool
+    /// The tasks that stand for replicas, if labels are filtered here.
+    private var current: Set<String>?
 
     /// Throws: `DockerFault` for an invalid filter.
     package init(_ request: DockerRequest) throws(DockerFault) {
@@ -25,9 +28,71 @@ package struct ContainerList: Sendable {
         query = request.query.filter { $0.name != "filters" }
         query.append(("filters", filters.text(without: Self.ownFilters)))
         limit = request.parameter("limit").flatMap { Int($0) }.flatMap { $0 > 0 ? $0 : nil } ?? .max
+        includesStopped = request.flag("all") || limit != .max || !filters.values("status").isEmpty
         if limit == .max { return }
         query = query.filter { !["limit", "all"].contains($0.name) } + [("all", "1")]
     }
+
+    // MARK: Replicas of projects
+
+    private var composeLabels: [String] {
+        filters.values("label").filter { $0.hasPrefix("com.docker.compose.") }
+    }
+
+    /// Whether it filters by Compose's names or labels; `ProjectFilter` has the label of the project.
+    package var asksForReplicas: Bool {
+        let keys = composeLabels.map { String($0.prefix { $0 != "=" }) }
+        return !keys.contains(ComposeLabel.project)
+            && (!filters.values("name").isEmpty || keys.contains(ComposeLabel.service)
+                || keys.contains(ComposeLabel.number))
+    }
+
+    /// Lets the engine also list the containers of these local replicas, where Compose's names and labels match.
+    package mutating func include(_ replicas: [Replica]) {
+        if replicas.isEmpty { return }
+        let patterns = NamePatterns(filters.values("name"))
+        // The name of a task's container ends with the task's id.
+        let ids = replicas.filter { patterns.matches($0.name) }.map { "\($0.task.id)" }
+        let sent = filters.setting("name", to: filters.values("name") + ids)
+            .setting("label", to: filters.values("label").filter { !composeLabels.contains($0) })
+        query =
+            query.filter { $0.name != "filters" } + [
+                ("filters", sent.text(without: Self.ownFilters))
+            ]
+        current = composeLabels.isEmpty ? nil : Set(replicas.map { "\($0.task.id)" })
+    }
+
+    /// A reply with those slots too that match, and whose task is not in it.
+    package func adding(
+        _ slots: [ProjectSlot],
+        in state: ClusterState,
+        to reply: JSONValue,
+        at now: Timestamp
+    ) -> JSONValue {
+        let listed = reply.arrayValue ?? []
+        let tasks = Set(listed.compactMap { $0["Labels"]?[ContainerLabel.task]?.stringValue })
+        let others = slots.filter { !tasks.contains($0.task.map { "\($0.id)" } ?? "") }
+            .map { SlotDescription($0, in: state) }
+            .filter(SlotFilter(filters, includesStopped: includesStopped).admits)
+        return filtered(listed + others.map { $0.listed(at: now) })
+    }
+
+    /// What is shown is what is filtered; of a replica's containers, only the current one has Waggle's labels to match.
+    private func admitsLabels(of shown: JSONValue, _ own: JSONValue) -> Bool {
+        func admits(_ container: JSONValue) -> Bool {
+            var labels = Labels()
+            for label in container["Labels"]?.objectValue ?? [] {
+                labels[label.key] = label.value.stringValue
+            }
+            return filters.setting("label", to: composeLabels).admits(labels: labels)
+        }
+        guard let current else { return true }
+        return admits(shown)
+            && (admits(own)
+                || current.contains(own["Labels"]?[ContainerLabel.task]?.stringValue ?? ""))
+    }
+
+    // MARK: The reply
 
     /// The reply for the engine's list.
     ///
@@ -44,12 +109,13 @@ package struct ContainerList: Sendable {
             return (names + [pause["Id"]?.stringValue ?? ""]).map { ($0, pause) }
         }
         let byID = Dictionary(keys) { first, _ in first }
-        let described = listed.filter { !LocalContainers.isPause($0) }.map { container in
-            containers.describe(
+        let described = listed.filter { !LocalContainers.isPause($0) }.compactMap { container in
+            let shown = containers.describe(
                 listed: container,
                 pause: containers.pause(of: container).flatMap { byID[$0] },
                 exposed: exposed[container["ImageID"]?.stringValue ?? ""] ?? []
             )
+            return admitsLabels(of: shown, container) ? Optional(shown) : .none
         }
         return filtered(described)
     }

@@ -37,6 +37,7 @@ package enum DockerRoute: Hashable, Sendable {
         case start = "POST start"
         case restart = "POST restart"
         case stop = "POST stop"
+        case kill = "POST kill"
         case rename = "POST rename"
         case remove = "DELETE "
         case other

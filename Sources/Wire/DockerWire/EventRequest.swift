@@ -22,6 +22,9 @@ package struct EventRequest: Sendable {
         filters = try Filters(request, allowed: nil)
     }
 
+    /// The values of the filter `container`.
+    package var containers: [String] { filters.values("container") }
+
     /// The line of the reply; nil if the client does not want the event.
     package func line(for event: SwarmEvent) -> [UInt8]? {
         if let since, event.time < since { return nil }

@@ -5,7 +5,7 @@ import SwarmCore
 ///
 /// Of several texts for one key one must match, and each key must match. Labels must match all.
 struct Filters {
-    private let entries: [(key: String, values: [String])]
+    private var entries: [(key: String, values: [String])]
 
     /// Accepts `{"name":{"a":true}}` and the older `{"name":["a"]}`.
     ///
@@ -51,6 +51,13 @@ struct Filters {
 
     /// Empty if the key is not filtered by.
     func values(_ key: String) -> [String] { entries.first { $0.key == key }?.values ?? [] }
+
+    /// The same filters with other texts for one key.
+    func setting(_ key: String, to values: [String]) -> Filters {
+        var filters = self
+        filters.entries = entries.filter { $0.key != key } + (values.isEmpty ? [] : [(key, values)])
+        return filters
+    }
 
     /// The other filters, for a request to the engine.
     func text(without keys: [String]) -> String {

@@ -42,26 +42,9 @@ extension LocalContainers {
 
     /// The body of `containers/create` with the containers that it refers to resolved.
     package func resolving(in body: JSONValue) -> JSONValue {
-        func resolved(_ text: String, at place: Int) -> String {
-            var parts = text.split(separator: ":", omittingEmptySubsequences: false).map {
-                String($0)
-            }
-            guard place < parts.count, case .container(let id) = resolve(parts[place]) else {
-                return text
-            }
-            parts[place] = id
-            return parts.joined(separator: ":")
+        ContainerReferences.replacing(in: body) {
+            if case .container(let id) = resolve($0) { id } else { nil }
         }
-        guard var host = body["HostConfig"] else { return body }
-        for key in ["NetworkMode", "PidMode", "IpcMode"] {
-            if let mode = host[key]?.stringValue { host[key] = .string(resolved(mode, at: 1)) }
-        }
-        if host["VolumesFrom"].isSet {
-            host["VolumesFrom"] = .strings(host["VolumesFrom"].texts.map { resolved($0, at: 0) })
-        }
-        var body = body
-        body["HostConfig"] = host
-        return body
     }
 
     /// Whether a container, listed or inspected, only holds a network namespace.

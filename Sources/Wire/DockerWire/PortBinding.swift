@@ -73,6 +73,8 @@ struct ContainerPorts {
     /// Such as `80/tcp`.
     var exposed: [String] = []
     var published: [NodePort: UInt16] = [:]
+    /// The addresses to which a service's port is limited, which may be IPv6.
+    var limits: [NodePort: [String]] = [:]
 
     /// Each of the container's ports with the node's ports that lead to it.
     private var all: [(name: String, ports: [NodePort])] {
@@ -88,8 +90,8 @@ struct ContainerPorts {
     var bindings: JSONValue {
         .object(
             all.map { name, ports in
-                let bindings = ports.map { port -> JSONValue in
-                    ["HostIp": Self.address(of: port), "HostPort": .string("\(port.number)")]
+                let bindings = ports.flatMap(addresses).map { address, number -> JSONValue in
+                    ["HostIp": .string(address), "HostPort": .string("\(number)")]
                 }
                 return JSONMember(name, ports.isEmpty ? .null : .array(bindings))
             }
@@ -105,17 +107,17 @@ struct ContainerPorts {
                     "PrivatePort": .integer(own.lowerBound), "Type": .string(transport.rawValue),
                 ]
                 if ports.isEmpty { return [entry] }
-                return ports.map { port in
+                return ports.flatMap(addresses).map { address, number in
                     var entry = entry
-                    entry["IP"] = Self.address(of: port)
-                    entry["PublicPort"] = .integer(port.number)
+                    entry["IP"] = .string(address)
+                    entry["PublicPort"] = .integer(number)
                     return entry
                 }
             }
         )
     }
 
-    private static func address(of port: NodePort) -> JSONValue {
-        .string("\(port.address ?? IPv4Address(0))")
+    private func addresses(of port: NodePort) -> [(address: String, number: UInt16)] {
+        (limits[port] ?? ["\(port.address ?? IPv4Address(0))"]).map { ($0, port.number) }
     }
 }

@@ -33,8 +33,13 @@ package enum TaskName: Hashable, Sendable {
         return task(among: tasks ?? []) { state.node($0)?.hostname }
     }
 
-    /// Of the tasks with this name and a container, the one that runs, or else the newest.
+    /// The current one of the tasks with this name.
     package func task(among tasks: [SwarmTask], hostname: (NodeID) -> String?) -> SwarmTask? {
+        Self.current(among: tasks.filter { !$0.isAttachment && names($0, hostname) })
+    }
+
+    /// Of the tasks with a container, the one that runs, or else the newest.
+    static func current(among tasks: [SwarmTask]) -> SwarmTask? {
         func rank(_ task: SwarmTask) -> (Int, Int, Timestamp, Timestamp) {
             // A successor that waits for its restart delay has written nothing yet.
             // Workers know only the time of the status.
@@ -43,10 +48,7 @@ package enum TaskName: Hashable, Sendable {
                 task.meta.createdAt, task.status.time
             )
         }
-        return tasks.filter {
-            !$0.isAttachment && $0.status.container != nil && names($0, hostname)
-        }
-        .max { rank($0) < rank($1) }
+        return tasks.filter { $0.status.container != nil }.max { rank($0) < rank($1) }
     }
 
     private func names(_ task: SwarmTask, _ hostname: (NodeID) -> String?) -> Bool {

@@ -9,6 +9,8 @@ package struct ProjectVolume: Hashable, Sendable {
     package var mark = VolumeMark()
     /// A task that uses or has used it, such as `shop_db.1`; empty for a global service.
     package var task = ""
+    /// Compose's name for the replica that mounts it now; empty without one.
+    package var container = ""
     /// Whether a service of the project mounts it now.
     package var isDeployed = false
 
@@ -34,10 +36,13 @@ extension [ProjectVolume] {
     }
 
     /// Why a new container must not mount a node's copy, which is nil if the node has none.
+    ///
+    /// `isOneOff`: whether it is from `docker compose run`, which workers refuse.
     package func refusalToMount(
         _ copy: VolumeSighting?,
         on node: NodeID,
-        named hostname: String
+        named hostname: String,
+        isOneOff: Bool = false
     ) -> String? {
         let label = "add the label \(ServiceLabel.volumes)=anywhere to the container"
         // A mark may be newer than the last known homes.
@@ -58,8 +63,12 @@ extension [ProjectVolume] {
         guard isOutdated || copy?.isEmpty != false else { return nil }
         let move =
             "waggle volume move \(copy?.isEmpty == false ? "--replace " : "")\(home.task) \(hostname)"
+        let there =
+            isOneOff && home.container != ""
+            ? "run the command with 'docker compose exec' or 'docker exec \(home.container)'"
+            : "run the container on \(home.hostname)"
         return
-            "the volume \(home.name) of the project \(home.project) has its data on \(home.hostname), and is \(isOutdated ? "outdated" : "empty") on this node; run the container on \(home.hostname), or get the data with '\(move)'. To use this node's copy anyway, \(label)"
+            "the volume \(home.name) of the project \(home.project) has its data on \(home.hostname), and is \(isOutdated ? "outdated" : "empty") on this node; \(there), or get the data with '\(move)'. To use this node's copy anyway, \(label)"
     }
 }
 
@@ -77,7 +86,9 @@ extension ClusterState {
         let all = volumes.allRecords.compactMap(projectVolume)
         var bytes = 0
         return (all.filter(\.isDeployed) + all.filter { !$0.isDeployed }).filter {
-            bytes += [$0.name, $0.project, $0.hostname, $0.task].reduce(64) { $0 + $1.utf8.count }
+            bytes += [$0.name, $0.project, $0.hostname, $0.task, $0.container].reduce(64) {
+                $0 + $1.utf8.count
+            }
             return bytes <= Self.projectVolumesBytesMax
         }
     }
@@ -115,6 +126,9 @@ extension ClusterState {
         volume.task =
             (uses.first { active($0) != nil } ?? uses.first).map { name(of: $0.slot) } ?? ""
         volume.isDeployed = deployed != nil
+        if let deployed, let use = uses.first(where: { $0.slot.service == deployed.name }) {
+            volume.container = deployed.containerName(use.slot.slot)
+        }
         return volume
     }
 

@@ -7,6 +7,7 @@ import HTTPAPI
 import HTTPClient
 import JSONWire
 import LinuxSystem
+import Manager
 import SwarmCore
 import Synchronization
 
@@ -40,7 +41,8 @@ final class ContainerRoutes: Sendable {
             }
             reply = try await self.reply(request, proxy)
         } catch {
-            throw error as? DockerFault ?? DockerFault(500, "\(error)")
+            throw (error as? DockerFault ?? DockerFault(500, "\(error)"))
+                .advising(ofNetworks: ComposeRoutes(swarm: swarm, request: request).project)
         }
         if reply == nil, let older { reply = await proxy.reply(to: older, of: request) }
         let warnings = Self.creation(request).map(swarm.settings.tasks.socket.warnings) ?? []
@@ -64,8 +66,11 @@ final class ContainerRoutes: Sendable {
         _ proxy: EngineProxy
     ) async throws(DockerFault) -> ClientRequest {
         var request = request
+        let replicas = ReplicaRoutes(swarm: swarm, proxy: proxy)
         if let body = Self.creation(request) {
-            var new = swarm.settings.tasks.socket.rewrite(swarm.containers.resolving(in: body))
+            var new = swarm.settings.tasks.socket.rewrite(
+                swarm.containers.resolving(in: try await replicas.resolving(in: body))
+            )
             for entry in (new["HostConfig"]?["VolumesFrom"]).texts {
                 guard let other = await proxy.inspect(String(entry.prefix { $0 != ":" })),
                     let label = GateLabel(of: other)
@@ -81,7 +86,7 @@ final class ContainerRoutes: Sendable {
                 label.commitChanges(of: container).map { ("changes", $0) } + request.query
         } else if case .container(let name, _) = request.route {
             switch swarm.containers.resolve(name) {
-            case .unchanged: break
+            case .unchanged: return try await replicas.resolving(request, for: name)
             case .hidden: throw DockerFault(404, "No such container: \(name)")
             case .container(let id): return request.with(container: id)
             }
@@ -130,15 +135,15 @@ final class ContainerRoutes: Sendable {
                 agent.noteStop(of: task.id, .stopped)
             }
             return await standalone?.change(name, request, isRenaming: false)
+        case .container(let id, .kill):
+            try await ReplicaRoutes(swarm: swarm, proxy: proxy).checkSignal(request, for: id)
+            return nil
         case .container(let name, .rename):
             return await standalone?.change(name, request, isRenaming: true)
         case .connect(let name, let isConnecting):
             guard var body = request.json else { return nil }
-            if case .container(let id) = swarm.containers.resolve(
-                body["Container"]?.stringValue ?? ""
-            ) {
-                body["Container"] = .string(id)
-            }
+            body = try await ReplicaRoutes(swarm: swarm, proxy: proxy).resolving(in: body)
+            body = swarm.containers.resolving(in: body)
             return try await standalone?.connect(name, body, isConnecting: isConnecting)
         default: return nil
         }
@@ -177,7 +182,10 @@ final class ContainerRoutes: Sendable {
         _ request: ClientRequest,
         _ proxy: EngineProxy
     ) async throws(DockerFault) -> DockerReply {
-        let list = try ContainerList(request.docker)
+        var list = try ContainerList(request.docker)
+        let replicas = ReplicaRoutes(swarm: swarm, proxy: proxy)
+        let slots = list.asksForReplicas ? replicas.slots : nil
+        if list.asksForReplicas { list.include(replicas.local(among: slots?.all)) }
         var request = request
         request.query = list.query
         let reply = await proxy.send(request)
@@ -192,7 +200,8 @@ final class ContainerRoutes: Sendable {
         {
             ports[image] = await exposedPorts(of: image, proxy)
         }
-        return .json(list.reply(listed, containers, pauses: pauses, exposed: ports))
+        let own = list.reply(listed, containers, pauses: pauses, exposed: ports)
+        return .json(slots.map { list.adding($0.all, in: $0.state, to: own, at: .now) } ?? own)
     }
 
     private func exposedPorts(of image: String, _ proxy: EngineProxy) async -> [String] {

@@ -161,18 +161,22 @@ struct ComposeRoutes: Sendable {
             words.contains("images"), words.first?.hasSuffix("compose") == true
         else { return nil }
         let name = request.docker.path.dropFirst().dropLast().joined(separator: "/")
-        let ids = Set(
-            state.slots(ofProject: nil).map { SlotDescription($0, in: state) }.filter {
-                $0.image == name
-            }.map(\.imageID)
-        )
-        guard let id = ids.min() else { return nil }
+        guard
+            let entry = state.slots(ofProject: nil).map({ SlotDescription($0, in: state) })
+                .filter({ [$0.image, $0.imageID].contains(name) }).min(by: {
+                    $0.imageID < $1.imageID
+                })
+        else { return nil }
         let reply = try await swarm.engine.proxy().send(request)
-        return reply.status != 404
-            ? reply
-            : .json([
-                "Id": .string(id), "RepoTags": [.string(name)], "Created": "0001-01-01T00:00:00Z",
-            ])
+        return reply.status != 404 ? reply : .json(entry.inspectedImage)
+    }
+
+    /// The deployed project that has a network; a worker knows only its name.
+    func project(ofNetwork name: String) -> String? {
+        let stack = swarm.manager?.state.network(named: name)?.spec.annotations.stack
+        return knownProjects.filter { project in
+            stack.map { $0 == project } ?? name.hasPrefix(project + "_")
+        }.max()
     }
 
     /// Gives an inspected network of a project the labels without which Compose 2 fails.

@@ -46,14 +46,17 @@ struct SlotRoutes {
         if action == .inspect {
             return .whole(APIResponse(.json(entry.inspected), common: compose.swarm.headers))
         }
-        guard request.route.responder == .anyEngine else {
+        if action == .kill, !ContainerSignal(of: request.docker).isKill {
+            request.query.append((ContainerSignal.guardParameter, slot.name))
+        } else if request.route.responder != .anyEngine {
             throw DockerFault(
                 refusing: action == .remove ? "remove" : request.docker.path.last ?? "",
                 of: slot
             )
         }
         guard let task = slot.task,
-            slot.condition == .running || entry.lostNode != nil || ![.exec, .top].contains(action)
+            slot.condition == .running || entry.lostNode != nil
+                || ![.exec, .top, .kill].contains(action)
         else {
             if action == .logs {
                 return .whole(APIResponse(DockerReply(), common: compose.swarm.headers))
@@ -92,14 +95,6 @@ struct SlotRoutes {
         if state.service(named: name) != nil, compose.request.isOfInspectCommand { return true }
         // A manager needs no engine of its own to reach other nodes.
         guard let proxy = try? await compose.swarm.engine.proxy() else { return false }
-        let reply = await proxy.call("GET", ["containers", name, "json"])
-        if reply == .noAnswer {
-            throw DockerFault(
-                503,
-                "the container engine does not say whether it has a container \(name); try again"
-            )
-        }
-        // The engine also takes a name such as `db` for the beginning of an id.
-        return reply.json?["Name"]?.stringValue == "/" + name
+        return try await proxy.hasContainer(named: name)
     }
 }

@@ -57,6 +57,14 @@ final class RemoteTasks: Sendable {
                 "to read the statistics of \(task.displayName) from here, upgrade Waggle on \(node.hostname)"
             )
         }
+        if case .container(_, .kill) = request.route,
+            let node = task.node.flatMap({ swarm.manager?.state.node($0) }), node.level < .resets
+        {
+            throw DockerFault(
+                501,
+                "to send a signal to \(task.displayName) from here, upgrade Waggle on \(node.hostname)"
+            )
+        }
         let call = try await call(for: task)
         let head = TaskCall.Head(request, from: swarm.settings.facts.name)
         swarm.logger.info(

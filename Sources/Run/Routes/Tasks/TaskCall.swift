@@ -61,10 +61,14 @@ struct TaskCall: Sendable {
         var route: DockerRoute { DockerRoute(method: method, path: path) }
         var createsExec: Bool { if case .container(_, .exec) = route { true } else { false } }
 
+        var isSignal: Bool { if case .container(_, .kill) = route { true } else { false } }
+
         /// Whether the reply is small and no stream.
         var isShort: Bool {
             switch route {
-            case .container(_, .exec), .container(_, .inspect), .exec(_, .inspect): true
+            case .container(_, .exec), .container(_, .inspect), .container(_, .kill),
+                .exec(_, .inspect):
+                true
             default: false
             }
         }
@@ -157,7 +161,7 @@ struct TaskCall: Sendable {
         let refusal = NodeFault(.failed, "this request is not allowed for a task on another node")
         guard let wanted = DockerVersion(head.clientVersion ?? head.version),
             !head.query.contains(" "),
-            head.query.first ?? "?" == "?", head.route.responder == .anyEngine,
+            head.query.first ?? "?" == "?", head.route.responder == .anyEngine || head.isSignal,
             let action = head.path.last
         else { throw refusal }
         // The manager's engine may serve other versions than this node's.

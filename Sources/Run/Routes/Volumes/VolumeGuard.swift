@@ -65,7 +65,8 @@ struct VolumeGuard {
             if let why = homes.refusalToMount(
                 copy,
                 on: node,
-                named: await swarm.node().machine.name
+                named: await swarm.node().machine.name,
+                isOneOff: body["Labels"]?[ComposeLabel.oneOff] == "True"
             ) {
                 throw DockerFault(403, why)
             }

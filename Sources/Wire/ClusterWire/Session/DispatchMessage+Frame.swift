@@ -160,6 +160,7 @@ extension ProjectVolume: WireMessage {
         coder.message(5, &mark)
         coder.text(6, &task)
         coder.flag(7, &isDeployed)
+        coder.text(8, &container)
     }
 }
 

@@ -31,7 +31,7 @@ package struct ProjectFilter: Sendable {
         at now: Timestamp
     ) -> JSONValue {
         let slots = projects.flatMap(state.slots(ofProject:)).map { SlotDescription($0, in: state) }
-            .filter(admits)
+            .filter(SlotFilter(filters, includesStopped: includesStopped).admits)
         return list.filtered(
             listed.filter { !Self.isTask(labelled: $0["Labels"], of: projects) }
                 + slots.map { $0.listed(at: now) }
@@ -42,28 +42,6 @@ package struct ProjectFilter: Sendable {
     package static func isTask(labelled labels: JSONValue?, of projects: [String]) -> Bool {
         labels?[ContainerLabel.task] != nil
             && projects.contains(labels?[ServiceLabel.stack]?.stringValue ?? "")
-    }
-
-    private func admits(_ entry: SlotDescription) -> Bool {
-        let slot = entry.slot
-        guard includesStopped || [.running, .paused, .restarting].contains(slot.condition),
-            filters.admits(labels: entry.labels),
-            filters.admits("status", { $0 == slot.condition.rawValue }),
-            filters.admits("id", { slot.id.hasPrefix($0) }),
-            filters.admits(
-                "name",
-                { "^/\(slot.name)$".contains($0) || "^\(slot.name)$".contains($0) }
-            ),
-            filters.admits("health", { $0 == slot.health ?? "none" }),
-            filters.admits("exited", { slot.condition == .exited && $0 == "\(entry.exitCode)" }),
-            filters.admits("ancestor", { ImageName($0).key == ImageName(entry.image).key }),
-            filters.admits(
-                "volume",
-                { text in slot.mounts.contains { $0.source == text || $0.target == text } }
-            )
-        else { return false }
-        // Slots have no place in the engine's order.
-        return (filters.values("before") + filters.values("since")).isEmpty
     }
 
     /// The engine's volumes, with those that a project's services have on any node.

@@ -101,6 +101,19 @@ package struct SlotDescription {
         } ?? ""
     }
 
+    /// What is known of its image, for a node that lacks it.
+    package var inspectedImage: JSONValue {
+        let service = slot.task?.template.value.serviceAnnotations ?? slot.service.spec.annotations
+        // An earlier release has not noted the date.
+        let date =
+            (service.labels[ServiceLabel.projectImageDate]).map { JSONValue.string($0) }
+            ?? .time(nanoseconds: createdAt.nanoseconds)
+        return [
+            "Id": .string(imageID), "RepoTags": [.string(image)], "Created": date,
+            "Metadata": ["LastTagTime": date],
+        ]
+    }
+
     private var createdAt: Timestamp {
         state.calendar.date(at: (slot.task?.meta ?? slot.service.meta).createdAt)
     }
@@ -150,17 +163,11 @@ package struct SlotDescription {
             )
         )
         for port in published {
-            let addresses = (service.labels[ServiceLabel.publishPrefix + "\(port.published)"] ?? "")
-                .split(separator: ",", omittingEmptySubsequences: false)
-            for address in addresses {
-                ports.published[
-                    NodePort(
-                        port.onNode.transport,
-                        port.onNode.number,
-                        at: IPv4Address(String(address))
-                    )
-                ] = UInt16(clamping: port.target)
-            }
+            ports.published[port.onNode] = UInt16(clamping: port.target)
+            ports.limits[port.onNode] = service.labels[
+                ServiceLabel.publishPrefix + "\(port.published)"
+            ]?
+            .split(separator: ",").map { String($0.prefix { $0 != "/" }) }
         }
         return ports
     }
