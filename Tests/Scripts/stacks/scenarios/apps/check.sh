@@ -49,6 +49,12 @@ serve() {
 }
 
 for way in ${WAYS:-compose waggle}; do
+    # shellcheck source=/dev/null
+    source kept.sh
+done
+[ -z "${ONLY_KEPT:-}" ] || return 0
+
+for way in ${WAYS:-compose waggle}; do
     export VERSION=1
     killed=()
     check "$way starts the proxy" up edge.yaml
