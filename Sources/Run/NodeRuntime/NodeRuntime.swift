@@ -12,7 +12,7 @@ import Manager
 package import Node
 import Overlay
 package import SwarmCore
-import Synchronization
+package import Synchronization
 import Waiting
 
 /// This node's part in a swarm, for the daemon and its routes.
@@ -21,6 +21,7 @@ package final class NodeRuntime: Sendable {
     package let machine: any Machine
     package let logger: Logger
     package let driver: NodeDriver
+    package let restarts = Mutex(ProjectRestarts())
     /// The swarm's root as nodes report theirs; OpenSSL needs longer to read it than a request.
     private let authority = Mutex<(cluster: Shared<Cluster>, root: NodeDescription.TLS?)?>(nil)
 

@@ -18,7 +18,7 @@ package struct ProjectSlot: Sendable {
     package let number: UInt64
     /// The task that runs, or else the last one that has started.
     package private(set) var task: SwarmTask?
-    package private(set) var condition = Condition.exited
+    package internal(set) var condition = Condition.exited
     /// That of the task's container, if it runs.
     private var container: SlotStatus?
     /// The node of a global service's slot.

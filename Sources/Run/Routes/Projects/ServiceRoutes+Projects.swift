@@ -3,6 +3,7 @@ import HTTPAPI
 package import JSONWire
 import NodeRuntime
 import SwarmCore
+import Synchronization
 import Transfers
 
 /// What `waggle project` asks of a manager.
@@ -15,6 +16,7 @@ extension ServiceRoutes {
         let state = try await state(isWriting: true)
         guard let manager = swarm.manager else { throw DockerFault.noLeader }
         let control = ProjectControl(request, in: state, on: manager.node, at: manager.time)
+        swarm.restarts.withLock { $0.note(control, at: manager.time) }
         var (status, commands) = (control.status, control.commands)
         switch request.phase {
         case .find where !state.isDeployed(request.project):

@@ -3,6 +3,7 @@ import HTTPAPI
 import JSONWire
 import NodeRuntime
 import SwarmCore
+import Synchronization
 
 /// A request for one container, whose name or id is that of a project's slot.
 struct SlotRoutes {
@@ -22,11 +23,13 @@ struct SlotRoutes {
             )
         default: return nil
         }
-        guard let state = compose.swarm.manager?.state else { return nil }
-        slots = state.slots(named: name)
+        guard let manager = compose.swarm.manager else { return nil }
+        state = manager.state
+        slots = state.slots(named: name).map { slot in
+            compose.swarm.restarts.withLock { $0.applied(to: slot, at: manager.time) }
+        }
         if slots.isEmpty { return nil }
         self.compose = compose
-        self.state = state
     }
 
     /// Returns nil if a container of the engine, or a service, has that name too.

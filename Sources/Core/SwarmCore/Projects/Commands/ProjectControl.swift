@@ -3,6 +3,8 @@ package struct ProjectControl: Sendable {
     /// To be applied in one entry, before the answer.
     package private(set) var commands: [Command] = []
     package private(set) var status = ProjectStatus()
+    /// The services that stop only to start again.
+    private(set) var restarting: [ServiceID] = []
     private let request: ProjectRequest
     private let state: ClusterState
     /// The project's services, by name.
@@ -123,6 +125,9 @@ package struct ProjectControl: Sendable {
     private mutating func stop(at time: Timestamp) {
         let services = chosen
         commands = services.filter { !$0.isStopped }.map { .setStopped($0.id, true) }
+        if request.verb == .restart {
+            restarting = services.filter { staysEnded($0) == nil }.map(\.id)
+        }
         for service in (request.services.isEmpty ? leaving : []) + services {
             let tasks = state.tasks(of: service.id).map {
                 (isLive: $0.isLive, failure: state.stopFailure(of: $0, service, at: time))

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # A replica keeps its address, and Compose's name for it works in DNS, filters, bodies and signals.
 # shellcheck disable=SC2016 # Containers and eval expand their variables.
-declare work
+declare root work
 
 up() { waggle_on 1 deploy "$@" 2>&1 | tee "$work/said"; }
 said() { check "it says '$1'" prints "$1" cat "$work/said"; }
@@ -34,6 +34,22 @@ old=$(on 2 ps -qf name=shop_db)
 check "a task crashes" docker kill -s USR2 mydb
 eventually "and is replaced" eval 'new=$(on 2 ps -qf name=shop_db); test -n "$new" -a "$new" != "$old"'
 eventually "at its address" inside wget -qO- "http://$before/hostname"
+
+starts() { grep -c 'started$' "$work/$1.logs"; }
+followers=()
+for release in compose2 conda; do
+    "$root/.build-tools/$release/bin/docker-compose" logs -f &> "$work/$release.logs" < /dev/null &
+    followers+=($!)
+    eventually "$release follows the logs" prints '^5$' starts "$release"
+done
+"$root/.build-tools/compose2/bin/docker-compose" stats --format '{{.Name}} {{.MemUsage}}' &> "$work/stats" < /dev/null &
+followers+=($!)
+before=$(address mydb)
+check "the project restarts" waggle_on 1 project restart
+check "at the same addresses" test "$(address mydb)" = "$before"
+for release in compose2 conda; do eventually "$release follows the new tasks' logs" prints '^10$' starts "$release"; done
+eventually "and their use of memory" prints "$(docker service ps -qf desired-state=running shop_db).* [1-9].*iB /" tail -n 7 "$work/stats"
+kill "${followers[@]}"
 
 for filter in name=mydb 'name=^/?my.b$' label=com.docker.compose.service=db; do
     check "$filter finds the container on its node, once" test "$(on 2 ps -aqf "$filter")" = "$(on 2 ps -qf name=shop_db)"
