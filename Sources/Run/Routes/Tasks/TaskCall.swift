@@ -61,7 +61,11 @@ struct TaskCall: Sendable {
         var route: DockerRoute { DockerRoute(method: method, path: path) }
         var createsExec: Bool { if case .container(_, .exec) = route { true } else { false } }
 
-        var isSignal: Bool { if case .container(_, .kill) = route { true } else { false } }
+        /// Whether it is a signal that a manager has allowed for a project's replica.
+        var isSignal: Bool {
+            guard case .container(_, .kill) = route else { return false }
+            return query.contains(ContainerSignal.guardParameter + "=")
+        }
 
         /// Whether the reply is small and no stream.
         var isShort: Bool {
