@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures how soon three nodes heal, and what a node costs at rest.
 
-usage: bench.py EXECUTABLE
+usage: bench.py EXECUTABLE [rest] [restart] [crash] [cold_start] [lost_exit]
 
 Root only. The lost event is real: a relay before the engine's socket drops its events for a moment.
 """
@@ -70,6 +70,18 @@ def restart(lab: Lab) -> list[float]:
     return times
 
 
+def crash(lab: Lab) -> list[float]:
+    """The seconds from a task's crash until its successor answers at the published port of another machine."""
+    manager, machine, times = lab.machines[0], lab.machines[1], []
+    for _ in range(9):
+        # The delay before a slot's restart doubles with each early end of its task.
+        create(lab)
+        old = manager.fetch("127.0.0.1", 8081)
+        machine.kill(machine.tasks().popitem()[1])
+        times.append(until(60, lambda: manager.fetch("127.0.0.1", 8081, timeout=0.05) != old, pause=0.01))
+    return sorted(times)
+
+
 class Relay:
     """Passes connections on to an engine's socket, and drops its events while `is_deaf`."""
 
@@ -131,8 +143,8 @@ def rest(lab: Lab) -> list[float]:
     return [(ticks(machine) - old) * scale for machine, old in zip(lab.machines, before)]
 
 
-def main(waggle: str) -> None:
-    """Prints one line for each measurement."""
+def main(waggle: str, chosen: list[str]) -> None:
+    """Prints one line for each chosen measurement, or for all."""
     with laboratory(waggle, 3) as lab:
         lab.form(managers=1)
         lab.machines[0].docker("network", "create", "-d", "overlay", "shop")
@@ -140,13 +152,15 @@ def main(waggle: str) -> None:
         for title, unit, measure in (
             ("at rest: manager, workers", "% of a core", rest),
             ("backends after a restart", "s", restart),
+            ("a crashed task serves again", "s", crash),
             ("traffic after a cold start", "s", cold_start),
             ("an exit whose event was lost", "s", lost_exit),
         ):
-            print(f"{title:30} {', '.join(f'{value:.2f}' for value in measure(lab))} {unit}", flush=True)
+            if not chosen or measure.__name__ in chosen:
+                print(f"{title:30} {', '.join(f'{value:.2f}' for value in measure(lab))} {unit}", flush=True)
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 2:
+    if len(sys.argv) < 2:
         sys.exit(__doc__)
-    main(sys.argv[1])
+    main(sys.argv[1], sys.argv[2:])
