@@ -80,6 +80,7 @@ extension DockerCall {
                 "driver", "id", "label", "name", "scope", "type", "dangling", "idOrName",
             ]
         )
+        let list = NetworkList(call: self, filters: filters)
         let networks = knownNetworks.filter { network in
             guard network.isListed,
                 filters.admits("id", { network.id.description.hasPrefix($0) }),
@@ -88,53 +89,12 @@ extension DockerCall {
                 filters.admits("driver", { network.spec.driverName == $0 }),
                 filters.admits("scope", { $0 == "swarm" }),
                 filters.admits("type", { $0 == "custom" }),
-                filters.admits(labels: withComposeLabels(network).spec.annotations.labels),
+                filters.admits(labels: list.withComposeLabels(network).spec.annotations.labels),
                 filters.admits("dangling", { ["true", "1"].contains($0) == isUnused(network) })
             else { return false }
             return true
         }
-        // Only a filter for Compose's labels shows them.
-        let ours = networks.map { network in
-            let isPlain = filters.admits(labels: network.spec.annotations.labels)
-            let shown = state.calendar.dated(isPlain ? network : withComposeLabels(network), \.meta)
-            return (isPlain: isPlain, json: shown.json(request.version))
-        }
-        let isManager = node.membership == .manager
-        return .merge(
-            EngineMerge(patience: Self.patience, commands: []) { engine, _ in
-                let local = (engine?.json?.arrayValue ?? []).filter {
-                    // dockerd lists the overlays of its own swarm for a moment after it has left that.
-                    $0["Labels"]?[ContainerLabel.swarmNetwork] == nil
-                        && !(isManager && $0["Scope"] == "swarm")
-                }
-                // Compose's own networks under a project's name come first, as its containers do.
-                let plain = local.map { $0["Labels"]?[ComposeLabel.project] }
-                let shown = ours.filter {
-                    $0.isPlain || !plain.contains($0.json["Labels"]?[ComposeLabel.project])
-                }
-                return .json(.array(shown.map(\.json) + local))
-            }
-        )
-    }
-
-    /// A deployed project's network with the labels that `docker network inspect` shows.
-    private func withComposeLabels(_ network: Network) -> Network {
-        let project = network.spec.annotations.stack
-        guard project != "", request.parameter("filters")?.contains("com.docker.compose.") == true
-        else { return network }
-        let services =
-            node.membership == .manager
-            ? state.services(ofProject: project).map(\.spec.annotations)
-            : node.containers.assignment.allTasks.map(\.template.value.serviceAnnotations).filter {
-                $0.isProject && $0.stack == project
-            }
-        if services.isEmpty { return network }
-        var new = network
-        new.spec.annotations.labels[ComposeLabel.project] = project
-        new.spec.annotations.labels[ComposeLabel.network] =
-            services.compactMap { $0.key(ofNetwork: network.name) }.first
-            ?? String(network.name.trimmingPrefix(project + "_"))
-        return new
+        return .merge(list.merge(networks, patience: Self.patience))
     }
 
     private func inspectNetwork(_ name: String) throws(DockerFault) -> DockerAnswer {

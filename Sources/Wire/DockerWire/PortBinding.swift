@@ -74,7 +74,7 @@ struct ContainerPorts {
     var exposed: [String] = []
     var published: [NodePort: UInt16] = [:]
     /// The addresses to which a service's port is limited, which may be IPv6.
-    var limits: [NodePort: [String]] = [:]
+    var addressLimits: [NodePort: [String]] = [:]
 
     /// Each of the container's ports with the node's ports that lead to it.
     private var all: [(name: String, ports: [NodePort])] {
@@ -118,6 +118,6 @@ struct ContainerPorts {
     }
 
     private func addresses(of port: NodePort) -> [(address: String, number: UInt16)] {
-        (limits[port] ?? ["\(port.address ?? IPv4Address(0))"]).map { ($0, port.number) }
+        (addressLimits[port] ?? ["\(port.address ?? IPv4Address(0))"]).map { ($0, port.number) }
     }
 }

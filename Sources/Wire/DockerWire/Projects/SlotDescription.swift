@@ -164,7 +164,7 @@ package struct SlotDescription {
         )
         for port in published {
             ports.published[port.onNode] = UInt16(clamping: port.target)
-            ports.limits[port.onNode] = service.labels[
+            ports.addressLimits[port.onNode] = service.labels[
                 ServiceLabel.publishPrefix + "\(port.published)"
             ]?
             .split(separator: ",").map { String($0.prefix { $0 != "/" }) }
