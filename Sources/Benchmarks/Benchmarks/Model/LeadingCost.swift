@@ -12,18 +12,22 @@ struct LeadingCost: ~Copyable {
     private var now = Moment(nanoseconds: 1_000_000_000)
     private var index: UInt64 = 0
     private var changes: [Change] = []
+    private var networks: [NetworkAttachmentConfig] = []
     private var moving: [TaskID] = []
     private var spent: UInt64 = 0
     private var slowest: UInt64 = 0
     private var proposals = 0
 
     static func run() {
-        one(replicas: 10_000)
-        many(services: 1_000, replicas: 100)
+        for hasNetwork in [false, true] {
+            print(hasNetwork ? "  on a network" : "  on no network")
+            one(replicas: 10_000, hasNetwork)
+            many(services: 1_000, replicas: 100, hasNetwork)
+        }
     }
 
-    private static func one(replicas: UInt64) {
-        var cost = LeadingCost(nodes: 100)
+    private static func one(replicas: UInt64, _ hasNetwork: Bool) {
+        var cost = LeadingCost(nodes: 100, hasNetwork: hasNetwork)
         print("  100 nodes, one service of \(replicas) tasks")
         let service = cost.makeService(replicas: replicas)
         cost.settle("until all run")
@@ -40,8 +44,8 @@ struct LeadingCost: ~Copyable {
         cost.settle("a task that fails and is followed")
     }
 
-    private static func many(services: Int, replicas: UInt64) {
-        var cost = LeadingCost(nodes: 1_000)
+    private static func many(services: Int, replicas: UInt64, _ hasNetwork: Bool) {
+        var cost = LeadingCost(nodes: 1_000, hasNetwork: hasNetwork)
         print("  1000 nodes, \(services) services of \(replicas) tasks")
         for _ in 0..<services { _ = cost.makeService(replicas: replicas) }
         cost.settle("until all run")
@@ -51,7 +55,7 @@ struct LeadingCost: ~Copyable {
         report("  a new leader, until it has seen all", milliseconds(processorTime() - start), "ms")
     }
 
-    private init(nodes: Int) {
+    private init(nodes: Int, hasNetwork: Bool) {
         leader = Leader(ClusterState(), time: .zero, at: now, seed: 8)
         apply(.createCluster(NewCluster(id: ids.next())))
         for _ in 0..<nodes {
@@ -61,6 +65,13 @@ struct LeadingCost: ~Copyable {
             status.state = .ready
             apply(.setNodeStatus(node, status))
         }
+        guard hasNetwork else { return }
+        let network: NetworkID = ids.next()
+        var spec = NetworkSpec(name: "shop")
+        spec.ipam = IPAMOptions()
+        spec.ipam?.configs = [IPAMConfig(subnet: "10.4.0.0/15")]
+        apply(.createNetwork(network, spec))
+        networks = [NetworkAttachmentConfig(target: network.description)]
     }
 
     private mutating func makeService(replicas: UInt64) -> ServiceID {
@@ -70,6 +81,7 @@ struct LeadingCost: ~Copyable {
         var container = ContainerSpec()
         container.image = "registry.example/app:1"
         spec.task.runtime = .container(container)
+        spec.task.networks = networks
         spec.mode = .replicated(replicas: replicas)
         var update = UpdateConfig()
         update.parallelism = 100
