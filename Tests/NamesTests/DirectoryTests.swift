@@ -95,6 +95,32 @@ struct DirectoryTests {
         #expect(try swarm.ask("web") == nil)
     }
 
+    @Test("the first replica's name follows the scale while the tasks stay")
+    func replicas() throws {
+        var swarm = try Swarm()
+        let (network, first) = (try DomainName("a"), try DomainName("shop-web-1"))
+        var service = DeclaredService(id: "w", name: try DomainName("web"))
+        (service.vip, service.aliases) = (IPv4Address(10, 0, 0, 2), [first])
+        for slot: UInt8 in [1, 2, 11] {
+            let name = try DomainName("web.\(slot).t\(slot)")
+            var task = Endpoint(id: "e\(slot)", network: network, name: name)
+            (task.ipv4, task.tie) = (IPv4Address(10, 0, 0, 10 + slot), .sandbox("box"))
+            task.aliases = [first]
+            task.taskAliases = slot == 1 ? [] : [try DomainName("shop-web-\(slot)")]
+            task.service = ServiceMembership(name: service.name, id: "w", vip4: service.vip)
+            _ = try swarm.registry.apply(.addEndpoints([task]), at: .zero)
+        }
+        for isScaled in [true, false, true] {
+            service.firstReplica = isScaled ? first : nil
+            _ = swarm.registry.declare([network: [service]])
+            #expect(try swarm.ask("shop-web-1") == [isScaled ? 11 : 2])
+            #expect(try swarm.ask("shop-web-2") == [12])
+            #expect(try swarm.ask("shop-web-11") == [21])
+            #expect(try swarm.ask("web") == [2])
+            #expect(swarm.registry.audit(network).differences == 0)
+        }
+    }
+
     @Test("a new service, or a new endpoint mode, takes over the name while old tasks still run")
     func takeover() throws {
         var swarm = try Swarm()

@@ -171,6 +171,7 @@ enum SessionSamples {
         (service.name, service.aliases, service.stack) = ("shop_web", ["web"], "shop")
         service.virtualIPs = [virtual]
         (service.isSingle, service.reverseName) = (true, "shop-web-1")
+        service.firstReplica = "shop-web-1"
         (names.isComplete, names.services) = (true, [service])
         change.names = [names]
         var peer = NodePeer(address: "10.9.0.2")
@@ -199,6 +200,7 @@ extension SessionSamples {
     fileprivate static func projectVolume(on node: NodeID) -> ProjectVolume {
         var volume = ProjectVolume()
         volume.name = "data"
+        volume.container = "shop-db-1"
         volume.project = "shop"
         volume.node = node
         volume.hostname = "one"

@@ -272,6 +272,32 @@ struct AllocationTests {
         #expect(AllocationAudit(of: cluster.state).findings == [])
     }
 
+    @Test("a project's network gets the lowest block of its pool, which others use last")
+    func projectPool() throws {
+        var store = ClusterStore()
+        var new = NewCluster(id: try #require(ClusterID("c")))
+        new.addressPools = ["10.0.0.0/23", "172.16.128.0/22"].compactMap { CIDR($0) }
+        func apply(_ command: Command) throws {
+            let stamp = Stamp(version: Version(store.state.applied.raw + 1), time: .zero)
+            _ = try store.apply(command, at: stamp)
+        }
+        func create(_ name: String, isOfProject: Bool) throws -> String? {
+            var spec = NetworkSpec(name: name)
+            if isOfProject { spec.annotations.labels[ServiceLabel.projectNetwork] = name }
+            try apply(.createNetwork(try #require(NetworkID(name)), spec))
+            for command in Allocator.proposals(for: store.state, at: .zero) { try apply(command) }
+            return store.state.network(named: name)?.subnets?.first?.block.description
+        }
+        try apply(.createCluster(new))
+        #expect(try create("a", isOfProject: true) == "172.16.128.0/24")
+        #expect(try create("b", isOfProject: false) == "10.0.0.0/24")
+        #expect(try create("c", isOfProject: true) == "172.16.129.0/24")
+        try apply(.removeNetwork(try #require(NetworkID("a"))))
+        #expect(try create("d", isOfProject: true) == "172.16.128.0/24")
+        #expect(try create("e", isOfProject: false) == "10.0.1.0/24")
+        #expect(try create("f", isOfProject: false) == "172.16.130.0/24")
+    }
+
     @Test("an exhausted address pool of the cluster is reported")
     func pools() throws {
         var store = ClusterStore()

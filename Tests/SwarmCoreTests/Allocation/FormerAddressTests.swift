@@ -9,9 +9,8 @@ final class FormerAddressTests {
 
     /// The network has room for a gateway, a node and twelve other addresses.
     init() throws {
-        cluster = try LedCluster.withMarks()
-        cluster.agents.away = Set(cluster.state.allNodes.map(\.id).filter { "\($0)" != "node-a" })
-        for node in cluster.agents.away { try cluster.update(node) { $0.availability = .drain } }
+        cluster = try LedCluster(nodes: ["a"])
+        try cluster.upgrade()
         network = try #require(NetworkID("front"))
         var spec = NetworkSpec(name: "front")
         spec.ipam = IPAMOptions()
