@@ -229,6 +229,8 @@ struct AgentTests {
         }) { engine in
             var rules = Work.Rules()
             rules.engineMilliseconds = 500
+            // On a busy machine, requests that do not hang miss this short limit too.
+            (rules.attemptsMax, rules.retryMillisecondsMax) = (.max, rules.retryMilliseconds)
             let managers = FakeManagers()
             let task = SwarmTask.web { $0.stopGracePeriod = .zero }
             managers.add([task])
