@@ -45,7 +45,7 @@ struct ProblemTextTests {
                 .replacing(worker.engine.socketPath, with: "ENGINE")
             let file = URL(filePath: #filePath).deletingLastPathComponent()
                 .appending(path: "../../fixtures/cluster/problems.txt")
-            #expect(text == (try String(contentsOf: file, encoding: .utf8)))
+            #expect(text == (try String(contentsOf: file, encoding: .utf8)), "\(text)")
         }
     }
 }
