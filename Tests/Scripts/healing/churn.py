@@ -5,6 +5,7 @@ usage: churn.py EXECUTABLE MINUTES [SEED]
 
 In each round 5 to 7 faults begin within 35 s. A fault that lasts has to be on its node's list of problems. Two minutes
 after the last one, everything in checks.py has to hold. At the end all machines leave, and nothing may be left.
+Among the faults are links with delay and loss, slow disks and paused daemons.
 Long TCP connections on 80 networks and UDP senders go on all the time, and a pinned volume is written and moved.
 Local builds are deployed and pruned, a job runs each minute, and the managers serve a zone.
 A Compose project is changed by `waggle deploy`.
@@ -28,7 +29,7 @@ import checks
 import diagnoses
 import shortfalls
 import zone
-from faults import Fault
+from faults import Fault, allow_slow_disks
 from machines import TASK, Failure, Lab, laboratory, until
 from workload import User
 
@@ -118,6 +119,7 @@ def main(waggle: str, minutes: float, seed: int) -> None:
     dice = random.Random(seed)
     os.environ["WAGGLE_DNS_EXTERNAL_ZONE"] = zone.NAME
     with laboratory(waggle, 4, family=["ip", "ip6"][seed % 2]) as lab:
+        allow_slow_disks(lab)
         for machine in lab.machines:
             machine.get("/info")
         before = [checks.descriptors(machine) for machine in lab.machines]

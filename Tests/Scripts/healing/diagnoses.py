@@ -13,7 +13,7 @@ KERNEL = {"flush_rules", "delete_link"}
 # The faults that can cause a finding, by its check. No fault causes the other checks, such as `mtu` and `forwarding`.
 CAUSES = {
     "engine": {"kill_engine", "power_cut", "freeze"},
-    "disk": {"full_disk"},
+    "disk": {"full_disk", "slow_disk"},
     "addresses": {"lost_address"},
     "upstreams": {"partition", "lost_address"},
     "firewall": KERNEL,

@@ -8,7 +8,7 @@ import signal
 import time
 from collections.abc import Callable
 
-from machines import Failure, Machine, run, until
+from machines import DISTANCE, Failure, Lab, Machine, run, until
 
 # A fault that lasts this long has to be on the node's list of problems.
 LASTING = 15
@@ -22,6 +22,9 @@ class Fault:
         self.dice = random.Random(dice.random())
         self.action: Callable[[Fault], None] = dice.choice(KINDS)
         self.seconds = dice.choice([1, 4, 8, LASTING])
+        if self.action in (distance, slow_disk):
+            # These are conditions that a swarm has to live with, so they last while faults strike other machines.
+            self.seconds = dice.choice([LASTING, 2 * LASTING])
         self.other = dice.choice([other for other in machine.lab.machines if other is not machine])
         self.was_listed = False
         self.ended = -math.inf
@@ -132,6 +135,37 @@ def loss(fault: Fault) -> None:
     fault.drop(f"{fault.machine.lab.family} saddr {fault.machine.advertised} numgen random mod 5 0")
 
 
+def distance(fault: Fault) -> None:
+    """The machine's link has delay and loss, within what the manual allows between managers."""
+    # Two distant machines add up to a round trip of 400 ms, or to 300 ms with 5 % loss.
+    condition = fault.dice.choice([(100, 20, 0), (75, 15, 2.5)])
+    lab = fault.machine.lab
+    words = ["nsenter", f"--net=/run/netns/{lab.middle}", "env", f"DELAY_DIR={lab.work}/delay"]
+    words += [str(DISTANCE / "delay.sh"), fault.machine.name * 2]
+    run(*words, *condition)
+    try:
+        fault.last()
+    finally:
+        run(*words, "off")
+
+
+def allow_slow_disks(lab: Lab) -> None:
+    """Starts the daemons again, with a library that `slow_disk` controls."""
+    run("clang", "-shared", "-fPIC", "-o", lab.work / "slow.so", DISTANCE / "slow.c")
+    for machine in lab.machines:
+        machine.stop()
+        machine.environment = {"LD_PRELOAD": str(lab.work / "slow.so"), "SLOW_FILE": str(machine.folder / "slow")}
+        machine.start()
+
+
+def slow_disk(fault: Fault) -> None:
+    """Each sync of the daemon takes 3 s."""
+    switch = fault.machine.folder / "slow"
+    switch.touch()
+    fault.last()
+    switch.unlink()
+
+
 def lost_address(fault: Fault) -> None:
     """The machine has no address for a while."""
     block = fault.machine.block
@@ -177,4 +211,4 @@ def full_disk(fault: Fault) -> None:
 
 
 KINDS = [restart, kill, freeze, kill_engine, power_cut, partition, one_way, loss, lost_address]
-KINDS += [flush_rules, delete_link, kill_task, restart_task, full_disk]
+KINDS += [flush_rules, delete_link, kill_task, restart_task, full_disk, distance, slow_disk]

@@ -20,6 +20,7 @@ from typing import Any
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 UPSTREAM = "192.0.2.254"
+DISTANCE = ROOT / "Tests/Scripts/stacks/scenarios/distance"
 TASK = "com.docker.swarm.task.id"
 # A task that serves its host name, and ends at once when it is asked to.
 SERVER = (
@@ -109,6 +110,8 @@ class Machine:
         self.socket, self.engine_socket = self.folder / "waggle.sock", self.folder / "engine/engine.sock"
         self.daemon: subprocess.Popen[str] | None = None
         self.has_engine = True
+        # Further variables for its daemon.
+        self.environment: dict[str, str] = {}
         # Held by whatever stops the machine's programs or needs them to run.
         self.lock = threading.Lock()
         # The first letters of each id that it had in the swarm, which name its namespaces.
@@ -156,7 +159,7 @@ class Machine:
         with open(self.folder / "log", "a") as log:
             self.daemon = subprocess.Popen(
                 [*words, "--upstream", UPSTREAM],
-                env={**os.environ, "RUNTIME_DIRECTORY": str(self.runtime)},
+                env={**os.environ, "RUNTIME_DIRECTORY": str(self.runtime), **self.environment},
                 stdout=subprocess.PIPE,
                 stderr=log,
                 text=True,
