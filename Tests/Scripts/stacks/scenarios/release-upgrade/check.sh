@@ -1,0 +1,74 @@
+# shellcheck shell=bash
+# A project that 0.3.0 has deployed loses no row, request or task in the upgrade, and nothing of it runs again.
+# Two nodes outside the swarm keep their join and their checked endpoints.
+declare current work
+
+load '1 2 3' postgres
+check "the swarm is created" docker swarm init --advertise-addr 192.0.2.1
+check "node2 joins" on 2 swarm join --token "$(docker swarm join-token -q manager)" 192.0.2.1:2377
+check "node3 joins" on 3 swarm join --token "$(docker swarm join-token -q worker)" 192.0.2.1:2377
+BRIDGE=$(docker network inspect -f '{{(index .IPAM.Config 0).Subnet}}' bridge | sed 's,\.0/.*,.1,')
+export BRIDGE
+check "0.3.0 deploys the project" waggle_on 1 deploy
+check "and runs a command once" waggle_on 1 deploy once
+
+for n in 4 5; do check "node$n joins a gossip cluster" waggle_on "$n" join 192.0.2.4; done
+check "node4 has a listener" waggle_on 4 sandbox add probe --listen 127.0.0.1:5300 --network lab.test
+for n in 1 2; do
+    check "node5 checks port 808$((n - 1)) of node$n" waggle_on 5 endpoint add --network lab.test --name "api$n" --service api \
+        --ip "192.0.2.$n" --check "http:808$((n - 1))/hostname" --check-interval 1
+done
+has_working_endpoint() { [ "$(at 4 dig +short -p 5300 @127.0.0.1 api)" = 192.0.2.1 ]; }
+eventually "only the working endpoint is answered" has_working_endpoint
+
+engine() { docker -H "unix://$work/$1/engine/engine.sock" "${@:2}"; }
+containers() { for n in 1 2 3; do engine "$n" ps -f name=shop_ "$@" --format '{{.ID}} {{.State}}'; done; }
+web() { engine 1 exec "$(engine 1 ps -qf name=shop_web)" "$@"; }
+# By the virtual IPs, since only systemd keeps the resolver's sockets through a restart.
+virtual_ip() { docker service inspect -f '{{(index .Endpoint.VirtualIPs 0).Addr}}' "shop_$1" | cut -d/ -f1; }
+db=$(virtual_ip db) app=$(virtual_ip app)
+sql() { web psql -h "$db" -U postgres -Atc "$1"; }
+upgrade() {
+    kill_daemon "$1"
+    start_daemon "$1"
+}
+is_ready() { [ "$(docker node ls --format '{{.Status}} {{.ManagerStatus}}' | sort | xargs)" = "Ready Ready Leader Ready Reachable" ]; }
+has_names() {
+    for n in 1 2 3; do
+        [ "$(web wget -qO- "http://shop-app-$n/hostname")" = "$(docker exec "shop-app-$n" hostname)" ] || return
+    done
+}
+
+running=$(containers) all=$(containers -a)
+while [ -e "$work" ] && [ ! -e "$work/end" ]; do
+    sql 'insert into t values (1)' || echo lost
+    web wget -qO- "http://$app/hostname" || echo lost
+    for n in 1 2 3; do get "http://192.0.2.$n:8080/hostname" || echo lost; done
+    sleep 0.1
+done &> "$work/requests" &
+client=$!
+
+# shellcheck disable=SC2034
+waggle=$current
+for n in 1 2 3; do
+    upgrade "$n"
+    eventually "all nodes are ready" is_ready
+    eventually "Compose lists the project" prints 'shop-db-1 .*healthy' docker compose ps
+    [ "$n" = 3 ] || check "a signal names the older node" refuses 'upgrade Waggle on node3' docker kill -s HUP shop-db-1
+done
+for n in 5 4; do
+    upgrade "$n"
+    eventually "the join and the checks are back" has_working_endpoint
+done
+eventually "the doctor finds no fault of the project" not prints shop_ eval 'waggle_on 1 doctor || true'
+check "the upgrade has started and stopped nothing" diff <(echo "$all") <(containers -a)
+check "the same file is deployed" waggle_on 1 deploy
+touch "$work/end"
+wait "$client"
+check "no request was lost" not grep -B 2 lost "$work/requests"
+check "no task was replaced" diff <(echo "$running") <(containers)
+VERSION=2 check "a change is deployed" waggle_on 1 deploy
+eventually "each replica has its name" has_names
+check "the project restarts" waggle_on 1 project restart
+check "all rows are there" prints "^$(grep -c ^INSERT "$work/requests")$" sql 'select count(*) from t'
+check "the command has run only once" prints '^1$' sql 'select count(*) from runs'
