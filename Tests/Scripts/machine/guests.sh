@@ -167,11 +167,3 @@ make_swarm() {
     check "a service is created" on 1 'docker service create -d --name web --network shop -p 8080:80 --mode global --stop-signal KILL nginx'
     for n; do eventually "node$n answers" answers "192.0.2.$n:8080"; done
 }
-
-# Types the README's commands on the first guest; a script for sed may end the list early: type_readme SCRIPT.
-type_readme() {
-    local command
-    while read -r command; do
-        check "$command" on 1 "yes | $command"
-    done < <(sed -n '/^## A swarm/,/^## /s/^    \(\(waggle\|docker\) [^#]*\).*/\1/p' "$root/README.md" | sed "$1")
-}

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The README's first example works as it is printed.
+# The README's first example works as it is printed. `waggle setup` needs systemd, so only the guest `readme` types that line.
 declare root waggle work
 cd "$work" || exit
 # shellcheck source=../../transcript.sh
