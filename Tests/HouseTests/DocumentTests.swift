@@ -61,6 +61,22 @@ struct DocumentTests {
         }
     }
 
+    @Test("only the upgrade guide and the changelog name another release")
+    func releases() throws {
+        let source = try #require(Repository.text("Sources/Shell/HTTPAPI/WaggleVersion.swift"))
+        let current = try #require(source.components(separatedBy: "\"").dropFirst().first)
+        let history = ["docs/guides/upgrades.md", "docs/reference/changelog.md"]
+        for (path, text) in Repository.sources
+        where path.hasSuffix(".md") && !history.contains(path) {
+            let numbers = text.split { !$0.isNumber && $0 != "." }.map { $0.split(separator: ".") }
+            let releases = numbers.filter { $0.count == 3 && $0[0] == "0" && $0[2] == "0" }
+            #expect(
+                Set(releases.map { $0.joined(separator: ".") }).isSubset(of: [current]),
+                "\(path)"
+            )
+        }
+    }
+
     @Test("the README's figures are those of the page about performance")
     func figures() throws {
         let readme = try #require(Repository.text("README.md"))
