@@ -32,7 +32,8 @@ check "a worker refuses it" refuses 'on a manager' on 2 kill -s HUP mydb
 before=$(address mydb)
 old=$(on 2 ps -qf name=shop_db)
 check "a task crashes" docker kill -s USR2 mydb
-eventually "and is replaced" eval 'new=$(on 2 ps -qf name=shop_db); test -n "$new" -a "$new" != "$old"'
+is_replaced() { on 2 ps -qf name=shop_db | grep -v "$old"; }
+eventually "and is replaced" is_replaced
 eventually "at its address" inside wget -qO- "http://$before/hostname"
 
 starts() { grep -c 'started$' "$work/$1.logs"; }

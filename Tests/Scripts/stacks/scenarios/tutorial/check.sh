@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # The commands of docs/tutorial.md work as they are printed and print what it shows; so does remote access by TLS.
-declare root work
+declare count root work
 cd "$work" || exit
 # shellcheck source=../../transcript.sh
 source "$root/Tests/Scripts/stacks/transcript.sh"
