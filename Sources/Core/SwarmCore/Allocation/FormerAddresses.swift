@@ -82,7 +82,7 @@ struct FormerAddresses: Sendable {
 
     private mutating func note(_ step: Change.Step<SwarmTask>, in state: ClusterState) {
         guard let task = step.new ?? step.old else { return }
-        let hasEnded = step.old?.value.isLive == true && !task.value.isLive
+        let hasEnded = step.old?.value.isLive == true && step.new?.value.isLive != true
         if slots.isEmpty && heirs.isEmpty && !hasEnded { return }
         guard let slot = Slot(of: task.value) else { return }
         if step.old?.value.observed == .new { heirs.remove(task.id) }
@@ -101,8 +101,10 @@ struct FormerAddresses: Sendable {
     private mutating func review(_ slot: Slot, in state: ClusterState) {
         let tasks = slot.tasks(in: state)
         let holders = tasks.filter { !$0.attachments.isEmpty }
+        // A successor is dropped unused if the node that was called down returns first.
+        let last = holders.last { $0.hasStarted || $0.desired != .remove }
         // The container of an orphaned task may still run.
-        guard let last = holders.last, !holders.contains(where: \.isLive),
+        guard let last, !holders.contains(where: \.isLive),
             last.observed != .orphaned, last.desired != .remove, let end = last.times.last?.time
         else { return set(nil, for: slot) }
         set(Claim(places: last.attachments, releasedAt: end), for: slot)
