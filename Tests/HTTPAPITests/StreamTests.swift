@@ -1,5 +1,5 @@
 import Base
-import Glibc
+import Foundation
 import HTTPAPI
 import InProcess
 import NIOCore
@@ -151,31 +151,30 @@ struct StreamTests {
     func upload() async throws {
         var limits = APILimits()
         limits.bodyBytesMax = 1000
+        // Copied in blocks: without optimisation, a loop over each byte takes seconds.
+        let block = [UInt8](0..<251)
+        let body = (0..<32_000).reduce(into: [UInt8]()) { body, _ in body += block }
         let exchanges = handler(bodyMode: { $0.path == ["load"] ? .streamed : .collected }) {
             _,
             input in
-            var count = 0
-            var sum: UInt64 = 0
+            var received: [UInt8] = []
             var largest = 0
             do {
                 while let part = try await input.next() {
-                    count += part.count
-                    sum = part.reduce(sum) { $0 &* 31 &+ UInt64($1) }
+                    received += part
                     largest = max(largest, part.count)
                 }
             } catch {
                 return .whole(.text("broken"))
             }
-            return .whole(.text("\(count) \(sum) \(largest < 2 << 20)"))
+            return .whole(.text("\(Data(received) == Data(body)) \(largest < 2 << 20)"))
         }
         try await withServer(limits, exchanges: exchanges) { path, _ in
-            let body = (0..<8_000_000).map { UInt8(truncatingIfNeeded: $0 &* 31) }
-            let sum = body.reduce(0 as UInt64) { $0 &* 31 &+ UInt64($1) }
             let client = APIClient(socketPath: path)
             let loaded = try await client.send(
                 APIRequest(method: "POST", path: ["load"], body: body)
             )
-            #expect(String(decoding: loaded.body, as: UTF8.self) == "8000000 \(sum) true")
+            #expect(String(decoding: loaded.body, as: UTF8.self) == "true true")
             let other = try await client.send(
                 APIRequest(method: "POST", path: ["other"], body: body)
             )
@@ -256,8 +255,24 @@ struct StreamTests {
         }
     }
 
-    @Test("a client that stops sending gets its stream, and a stream that pauses then is cut off")
+    @Test("a client that stops sending gets its stream")
     func halfClosed() async throws {
+        var limits = APILimits()
+        limits.halfClosedMilliseconds = 3_600_000
+        let exchanges = handler { _, _ in
+            .stream(plain) { output in
+                try await Task.sleep(for: .milliseconds(100))
+                try await output.write(Array("one".utf8))
+            }
+        }
+        try await withServer(limits, exchanges: exchanges) { path, _ in
+            let text = try await exchange(path, ["GET / HTTP/1.1\r\n\r\n"], finished: {})
+            #expect(text.hasSuffix("3\r\none\r\n0\r\n\r\n"), "\(text)")
+        }
+    }
+
+    @Test("a stream that pauses is cut off once its client has stopped sending")
+    func halfClosedPause() async throws {
         let exchanges = handler { _, _ in
             .stream(plain) { output in
                 try await output.write(Array("one".utf8))
@@ -265,7 +280,8 @@ struct StreamTests {
             }
         }
         try await withServer(exchanges: exchanges) { path, _ in
-            let text = try await exchange(path, ["GET / HTTP/1.1\r\n\r\n"], finished: {})
+            let pieces = ["GET / HTTP/1.1\r\n\r\n", ""]
+            let text = try await exchange(path, pieces, awaiting: "one", finished: {})
             #expect(text.hasSuffix("3\r\none\r\n"), "\(text)")
         }
     }

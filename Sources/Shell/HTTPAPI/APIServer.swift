@@ -27,6 +27,11 @@ package struct APILimits: Sendable, Hashable {
     package var idleMilliseconds: Int64 = 30_000
     /// Timeout for a complete body, so that a slow client cannot hold its connection.
     package var bodyMilliseconds: Int64 = 120_000
+    /// How long a stream may pause after its client has stopped sending.
+    ///
+    /// `nc` and `socat` stop sending and wait for the response. Behind ssh, that is also how a
+    /// client that has exited looks.
+    package var halfClosedMilliseconds: Int64 = 1_000
     /// Time to send the last responses when the server stops.
     package var drainMilliseconds: Int64 = 2_000
 

@@ -3,12 +3,6 @@ import NIOHTTP1
 
 /// Streamed responses and raw answers.
 extension HTTPConnection {
-    /// How long a stream may pause after its client has stopped sending.
-    ///
-    /// `nc` and `socat` stop sending and wait for the response. Behind ssh, that is also how a
-    /// client that has exited looks.
-    private static let halfClosedPause = TimeAmount.seconds(1)
-
     /// What the source of a stream is taken to hold while its client does not read.
     private static let sourceBytes = 256 << 10
 
@@ -78,7 +72,8 @@ extension HTTPConnection {
     func limitPause(_ context: ChannelHandlerContext) {
         guard isInputClosed, case .streaming(let task) = phase else { return }
         timer?.cancel()
-        timer = context.eventLoop.scheduleTask(in: Self.halfClosedPause) { task?.cancel() }
+        let pause = TimeAmount.milliseconds(limits.halfClosedMilliseconds)
+        timer = context.eventLoop.scheduleTask(in: pause) { task?.cancel() }
     }
 
     private func stream(

@@ -33,7 +33,7 @@ final class HTTPConnection: ChannelDuplexHandler {
         case closing
     }
 
-    private let limits: APILimits
+    let limits: APILimits
     let rawSwitch: RawSwitch
     private let handler: APIExchangeHandler
     private let tasks: HTTPTasks
