@@ -33,8 +33,11 @@ struct ProblemTextTests {
             try await eventually { manager.runningCount == 3 }
             try manager.swarm.settings.folder.hold(true)
             await worker.engine.kill(endsContainers: false)
+            // The worker first reports that the events have ended, and the missing socket after its next attempt.
             try await eventually {
-                manager.state.allNodes.allSatisfy { $0.description?.problems?.entries.count == 1 }
+                let lists = manager.state.allNodes.map { $0.description?.problems?.entries ?? [] }
+                return lists.allSatisfy { $0.count == 1 }
+                    && lists.contains { $0[0].text.contains("no such file") }
             }
             let report = await SwarmDoctor(swarm: try manager.swarm).report()
             var lines = report["findings"]?.arrayValue ?? []
