@@ -48,8 +48,7 @@ struct NetworkList {
         var new = network
         new.spec.annotations.labels[ComposeLabel.project] = project
         new.spec.annotations.labels[ComposeLabel.network] =
-            services.compactMap { $0.key(ofNetwork: network.name) }.first
-            ?? String(network.name.trimmingPrefix(project + "_"))
+            services.key(ofNetwork: network.name, in: project)
         return new
     }
 }

@@ -65,7 +65,7 @@ extension Annotations {
     }
 
     /// The key in the Compose file of a network with its own name.
-    package func key(ofNetwork name: String) -> String? {
+    fileprivate func key(ofNetwork name: String) -> String? {
         labels[ServiceLabel.projectNetworks]?.split(separator: ",").first {
             $0.hasSuffix("=" + name)
         }.map { String($0.dropLast(name.count + 1)) }
@@ -134,4 +134,12 @@ extension ClusterState {
 
 extension Service {
     var isOfProject: Bool { !isPendingDelete && spec.annotations.isProject }
+}
+
+extension Sequence<Annotations> {
+    /// The key of a project's network in the Compose file, as the project's services record it.
+    package func key(ofNetwork name: String, in project: String) -> String {
+        filter { $0.stack == project }.compactMap { $0.key(ofNetwork: name) }.first
+            ?? String(name.trimmingPrefix(project + "_"))
+    }
 }

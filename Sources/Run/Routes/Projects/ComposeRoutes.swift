@@ -195,12 +195,9 @@ struct ComposeRoutes: Sendable {
         let services =
             swarm.manager?.state.services(ofProject: project).map(\.spec.annotations)
             ?? localServices
-        let key = services.lazy.filter { $0.stack == project }.compactMap {
-            $0.key(ofNetwork: name)
-        }.first
         network["Labels"]?[ComposeLabel.project] = .string(project)
         network["Labels"]?[ComposeLabel.network] = .string(
-            key ?? String(name.trimmingPrefix(project + "_"))
+            services.key(ofNetwork: name, in: project)
         )
         return .json(network)
     }
