@@ -141,7 +141,10 @@ package struct DockerRoutes: Sendable {
                     .json(LocalContainers.describe(info: info, without: await pauses ?? []))
                 )
             }
-            if merge.commands.isEmpty { return whole(merge.reply(await engine, [])) }
+            if merge.commands.isEmpty {
+                let compose = ComposeRoutes(swarm: swarm, request: request)
+                return whole(await compose.hidingDeployed(networks: merge.reply(await engine, [])))
+            }
             let engineReply = await engine
             let reply = await propose(merge.commands, mayUseReservedDisk: true) { outcomes in
                 merge.reply(engineReply, outcomes)

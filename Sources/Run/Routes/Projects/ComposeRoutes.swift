@@ -179,6 +179,17 @@ struct ComposeRoutes: Sendable {
         }.max()
     }
 
+    /// Beside Compose's own containers, a project's list has no deployed networks: `down` would remove them.
+    func hidingDeployed(networks reply: DockerReply) async -> DockerReply {
+        guard request.route == .swarm(.networks),
+            let project = ProjectFilter(request.docker)?.project, knownProjects.contains(project),
+            let listed = reply.json?.arrayValue, (try? await isDeployed(project)) == false
+        else { return reply }
+        return .json(
+            .array(listed.filter { $0["Labels"]?[ServiceLabel.stack] != .string(project) })
+        )
+    }
+
     /// Gives an inspected network of a project the labels without which Compose 2 fails.
     func labelling(network reply: DockerReply) async -> DockerReply {
         guard request.route == .swarm(.networks), var network = reply.json,
