@@ -112,6 +112,11 @@ prints() {
     grep -qE "$1" <<< "$text"
 }
 
+# Whether the doctor answers, and no finding matches: finds_none NODE PATTERN
+finds_none() {
+    { waggle_on "$1" doctor --json || true; } | prints '^\[\]$' jq -c "[.findings[] | select(tostring | test(\"$2\"))]"
+}
+
 get() { curl --noproxy '*' -fsS -m 3 "$@"; }
 
 not() { ! "$@"; }

@@ -3,8 +3,8 @@
 declare root work
 # shellcheck source=../../transcript.sh
 source "$root/Tests/Scripts/stacks/transcript.sh"
-load '1 2 3 4' postgres
-for n in 1 2 3 4; do on "$n" tag postgres busybox; done
+load '1 2 3 4 5' postgres
+for n in 1 2 3 4 5; do on "$n" tag postgres busybox; done
 mkdir -p "$work/first/site"
 cp compose.yaml ../project-data/programs.yaml "$work/first"
 echo hello > "$work/first/site/index.html"
@@ -42,7 +42,7 @@ cp -r "$work/first" "$work/second" && cd "$work/second" || exit
 check "a take-over is refused" refuses 'node1 is down' waggle_on 2 deploy --take-over
 type_page < <(commands project-data 'With other managers')
 is_back 2 1
-eventually "the doctor finds no fault of the project" not prints shop_ eval 'waggle_on 2 doctor || true'
+eventually "the doctor finds no fault of the project" finds_none 2 shop_
 
 check "node2 becomes the only manager" on 2 node demote node3
 eventually "and node3 a worker" prints '^false$' on 3 info -f '{{.Swarm.ControlAvailable}}'
@@ -60,3 +60,9 @@ check "and creates a new swarm" on 3 swarm init --advertise-addr 192.0.2.3
 step 3 "$(commands volumes 'Back up a volume' | sed -n 's/^    \(.*\)# restore$/\1/p')"
 check "the project is deployed there" waggle_on 3 deploy
 is_back 3 3
+
+check "the node with the data leaves" on 3 swarm leave --force
+check "another one creates a swarm" on 5 swarm init --advertise-addr 192.0.2.5
+join 3 worker 5
+check "the deploy finds the worker's volume" prints 'shop_db +running +node3' waggle_on 5 deploy
+is_back 5 3

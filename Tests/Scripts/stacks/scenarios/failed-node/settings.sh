@@ -1,2 +1,2 @@
 # shellcheck shell=bash
-export machines=4
+export machines=5

@@ -60,7 +60,7 @@ for n in 5 4; do
     upgrade "$n"
     eventually "the join and the checks are back" has_working_endpoint
 done
-eventually "the doctor finds no fault of the project" not prints shop_ eval 'waggle_on 1 doctor || true'
+eventually "the doctor finds no fault of the project" finds_none 1 shop_
 check "the upgrade has started and stopped nothing" diff <(echo "$all") <(containers -a)
 check "the same file is deployed" waggle_on 1 deploy
 touch "$work/end"
