@@ -123,8 +123,20 @@ package struct DeployCheck: Sendable {
                 }),
                 home.task != ""
             else { return nil }
+            let move = "'waggle volume move \(home.task) \(state.hostname(of: node))'"
+            let owners = state.volumes.uses(of: mount.name, on: home.node, limit: 1).map(\.slot)
+            var fix = "run \(move), and deploy again"
+            // A move takes what a deployed service mounts now, or all volumes of a removed one.
+            if let owner = owners.first?.service,
+                !owners.flatMap(state.currentUses).contains(where: { $0.name == mount.name })
+            {
+                fix =
+                    known.takeOver?.services.contains(owner) == true
+                    ? "take the project over without that mount, and add it afterwards"
+                    : "run 'docker service rm \(owner)' and \(move), and deploy again"
+            }
             return
-                "service \(service.spec.annotations.composeName): it has to run on this node, but its volume \(mount.name) is on \(home.hostname); run 'waggle volume move \(home.task) \(state.hostname(of: node))', and deploy again"
+                "service \(service.spec.annotations.composeName): it has to run on this node, but its volume \(mount.name) is on \(home.hostname); \(fix)"
         }
     }
 

@@ -115,12 +115,22 @@ class Series:
         def deploy():
             words = ["deploy", *self.options(step), *flags, *step.services]
             found = self.waggle(*words, status=None)
+            if "take the project over without that mount" in self.said:
+                return
+            if advice := re.search(r"refused: .*'docker (service rm [^']*)'", self.said):
+                run(["docker", *advice[1].split()], f"{self.node}/waggle.sock")
             if advice := re.search(r"refused: .*'waggle (volume move [^']*)'", self.said):
                 self.waggle(*advice[1].split())
                 found = self.waggle(*words, status=None)
             expect(found == status, f"the deploy exits with {found}")
 
         self.both([*self.options(step), "up", "-d", *step.services], deploy)
+        if "take the project over without that mount" in self.said:
+            for has_cache in (False, True):
+                self.file.has_cache = has_cache
+                self.write_files()
+                self.up(step, flags)
+            return
         self.deployed |= dict.fromkeys(names, self.file.volume)
         self.ran(names)
         self.is_up = True
@@ -202,10 +212,13 @@ class Series:
         self.rows[name] = []
         self.file.is_external &= name != f"shop_{self.file.key}"
 
-    def take(self, step):
-        self.count += 1
+    def write_files(self):
         for name, document in self.file.texts().items():
             (self.folder / name).write_text(json.dumps(document))
+
+    def take(self, step):
+        self.count += 1
+        self.write_files()
         before = starts.copy()
         verbs = dict.fromkeys(["stop", "start", "restart"], self.control) | {"down -v": self.down_with_volumes}
         verbs.get(step.verb, getattr(self, step.verb, None))(step)
