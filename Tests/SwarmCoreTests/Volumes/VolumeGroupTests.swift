@@ -61,6 +61,21 @@ struct VolumeGroupTests {
         #expect(cluster.state.splitVolumes(of: "backup1") == [])
     }
 
+    @Test("a changed mount begins beside the others, and not beside its earlier volume")
+    func changedMount() throws {
+        var cluster = try LedCluster.withMarks()
+        let seed = try create("seed", ["old"], in: &cluster) { $0.constrain("node.id==node-a") }
+        let db = try create("db", ["other"], in: &cluster) { $0.constrain("node.id==node-b") }
+        #expect(try cluster.nodes(seed) != cluster.nodes(db))
+        _ = try create("backup", ["other", "new"], in: &cluster)
+        try cluster.update(seed) { spec in
+            spec.constrain(nil)
+            spec.editContainer { $0.mounts[0].source = "new" }
+        }
+        #expect(try cluster.nodes(seed) == cluster.nodes(db))
+        #expect(cluster.state.splitVolumes(of: "backup") == [])
+    }
+
     @Test(
         "they begin apart if no node fits, and stay spread without such a service",
         arguments: [false, true]

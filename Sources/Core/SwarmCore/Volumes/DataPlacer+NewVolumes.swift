@@ -206,8 +206,6 @@ extension DataPlacer {
             self.unused($0.mount, &request, turn)
         }
         let filled = unused.filter { !$0.isEmpty }
-        // A changed mount stays beside the slot's earlier volumes.
-        wishes += [filled.map(\.node), uses.map { $0.awayOn ?? $0.node }]
         lazy var fitting = nodes.order.filter { [request] in fits(task, on: $0, request) }
         var (judges, group) = ([PlacementCheck](), VolumeGroup())
         if request.user.isSingle {
@@ -223,8 +221,10 @@ extension DataPlacer {
             judges = peers(of: request.user, mounting: needs.map(\.mount), &turn).map {
                 PlacementCheck($0.service.value.spec)
             }
-            wishes += [group.nodes, firstHome(of: request.user), unused.map(\.node)]
         }
+        // A changed mount stays beside the slot's earlier volumes, unless another service needs it elsewhere.
+        wishes += [filled.map(\.node), group.nodes, uses.map { $0.awayOn ?? $0.node }]
+        if request.user.isSingle { wishes += [firstHome(of: request.user), unused.map(\.node)] }
         wishes.removeAll(where: \.isEmpty)
         if wishes.isEmpty, barred.isEmpty, judges.isEmpty { return .anyNode }
         var allowed = fitting.filter { barred[$0] == nil }
