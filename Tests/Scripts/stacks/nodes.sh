@@ -98,7 +98,7 @@ give_up() {
     for service in $(docker service ls -q); do
         docker service ps --no-trunc "$service"
         timeout 5 docker service logs --tail 10 "$service"
-    done
+    done || true
     # The runner keeps only the last lines.
     tail -v -n 30 "$work/output"
     exit 1
