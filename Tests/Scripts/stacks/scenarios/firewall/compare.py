@@ -24,10 +24,10 @@ SHELL = os.environ.get("NODE_SHELL", "nsenter --net=/run/netns/node{} sh")
 SECONDS = float(os.environ.get("PROBE_SECONDS", "0.15"))
 
 
-def begin(source, node, port):
+def begin(source, node, port, own_port=0):
     client = socket.socket()
     client.setblocking(False)
-    client.bind((source, 0))
+    client.bind((source, own_port))
     client.connect_ex((f"192.0.2.{node}", port))
     return client
 
@@ -88,10 +88,12 @@ def knock(end):
     """A refusal has passed the firewall too."""
     count, limit = 0, time.monotonic() + 600
     while not end.exists() and time.monotonic() < limit:
-        with begin(SOURCES[0], 1, 3002) as client:
+        # From the port of an earlier connection that the rules allowed, a packet would not be new.
+        with begin(SOURCES[0], 1, 3002, 10_000 + count % 20_000) as client:
             count += 1
             if select.select([], [client], [], 0.002)[1]:
-                sys.exit(f"packet {count} got an answer")
+                answer = os.strerror(client.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR))
+                sys.exit(f"packet {count} from port {client.getsockname()[1]} got an answer: {answer}")
     print(f"{count} packets without an answer")
 
 
