@@ -13,27 +13,27 @@ dir=${DELAY_DIR:-/run/delay}/$port
 
 if [ "$ms" = off ]; then
     cat "$dir"/*.pid | xargs kill
-    ip link set "$port" master "$(cat "$dir/bridge")"
-    for link in "a$port" "b$port" "d$port"; do ip link del "$link"; done
+    ip link set dev "$port" master "$(cat "$dir/bridge")"
+    for link in "a$port" "b$port" "d$port"; do ip link del dev "$link"; done
     exec rm -r "$dir"
 fi
 if [ ! -d "$dir" ]; then
     mkdir -p "$dir"
-    basename "$(ip -o link show "$port" | sed 's/.* master \([^ ]*\).*/\1/')" > "$dir/bridge"
-    ip link add "d$port" up type bridge forward_delay 0
+    basename "$(ip -o link show dev "$port" | sed 's/.* master \([^ ]*\).*/\1/')" > "$dir/bridge"
+    ip link add name "d$port" up type bridge forward_delay 0
     for tap in "a$port" "b$port"; do
-        ip tuntap add "$tap" mode tap
-        ip link set "$tap" txqueuelen 20000 up
+        ip tuntap add dev "$tap" mode tap
+        ip link set dev "$tap" txqueuelen 20000 up
     done
-    ip link set "a$port" master "d$port"
-    ip link set "b$port" master "$(cat "$dir/bridge")"
+    ip link set dev "a$port" master "d$port"
+    ip link set dev "b$port" master "$(cat "$dir/bridge")"
     vde_switch --daemon --hub --tap "a$port" --sock "$dir/hub" --pidfile "$dir/hub.pid" < /dev/null > "$dir/log" 2>&1
     # wirefilter ends with its standard input, so it gets a pipe that it holds open itself.
     mkfifo "$dir/input"
     setsid wirefilter -v "$dir/hub:tap://b$port" -M "$dir/control" <> "$dir/input" >> "$dir/log" 2>&1 &
     echo $! > "$dir/filter.pid"
     for _ in $(seq 100); do [ -S "$dir/control" ] || sleep 0.1; done
-    ip link set "$port" master "d$port"
+    ip link set dev "$port" master "d$port"
 fi
 python3 - "$dir/control" "delay $ms+$jitter" "loss $loss" << 'END'
 import socket, sys
