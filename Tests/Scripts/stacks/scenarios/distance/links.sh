@@ -5,7 +5,7 @@ links=$(dirname "$(realpath "${BASH_SOURCE[0]}")")
 
 # Gives a node's link these times and this loss in each direction: delay NODE MS JITTER [PERCENT]
 delay() { "$links/delay.sh" "port$1" "${@:2}"; }
-end_delays() { cat /run/delay/*/*.pid 2> /dev/null | xargs -r kill; }
+end_delays() { cat /run/delay/*/*.pid 2> /dev/null | xargs -r kill || true; }
 trap 'end_delays; stop_nodes' EXIT
 
 # A web server on the network shop, whose name leads to its tasks: create_on_shop NAME FLAG...
