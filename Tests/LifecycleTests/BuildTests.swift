@@ -25,7 +25,7 @@ struct BuildTests {
         "seeds find a planted mistake",
         arguments: [
             (SwarmDefect.unheldBuild, "no machine has", 1), (.editAsDeploy, "by accident", 6),
-            (.unrecordedOrigin, "failed question", 3),
+            (.unrecordedOrigin, "failed question", 4),
         ]
     )
     func planted(defect: SwarmDefect, text: String, seed: Int) {

@@ -34,4 +34,6 @@ struct SwarmBuilds {
     var rolledBack: Set<ImageBuild> = []
     /// When `api` has got each of its images.
     var pulledAt: [String: Timestamp] = [:]
+    /// The builds that `api` has had.
+    var ofAPI: Set<ImageBuild> = []
 }

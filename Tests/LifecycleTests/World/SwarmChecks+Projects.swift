@@ -1,8 +1,8 @@
 import Base
 import Node
-import SwarmCore
 
 @testable import Simulation
+@testable import SwarmCore
 
 /// What has to hold for a project's data.
 extension SwarmWorld {
@@ -22,6 +22,9 @@ extension SwarmWorld {
         }
         if task.serviceSlot.service == ProjectEdits.restore { return runRestore(task, on: index) }
         guard let name = task.mounts.last?.source else { return migrate(task, on: index) }
+        if extras.data.waived.remove(name) != nil {
+            extras.data.rows[name] = machine.engine.volumes.all[name]?.rows ?? []
+        }
         if lacksRows(of: name, on: machine) {
             fail("\(task.displayName) starts without rows of \(name)")
         }
@@ -107,6 +110,11 @@ extension SwarmWorld {
         }
         for name in Self.projectVolumes
         where sources.contains(name) && machine.users(of: name).isEmpty {
+            // A command that has ended and stayed behind at a move does not hold the new home; see `deleteCopy`.
+            let users = state.allServices.filter { LocalMounts($0.spec).volumes.contains(name) }
+            if users.map(\.name) == [ProjectEdits.restore], users[0].spec.tiedNode != node {
+                continue
+            }
             guard let copy = machine.engine.volumes.sighting(name),
                 !VolumeNames(sources).spares(copy)
                     || homes(of: name, on: machine).refusalToDelete(copy, on: node) == nil

@@ -186,7 +186,8 @@ extension SwarmWorld {
             !new.image.contains("@") || new.image == pulled,
             let since = extras.builds.pulledAt[pulled]
         {
-            let isLater = own.created > since
+            // Dates mislead if a new leader's clock is behind.
+            let isLater = own.created > since && !extras.builds.ofAPI.contains(own.builds[0])
             figures[isLater ? "builds after a digest" : "builds before a digest", default: 0] += 1
             if new.build != nil, !isLater {
                 fail("a silent registry brings an old build of api back")
@@ -244,6 +245,9 @@ extension SwarmWorld {
 
     /// Checks an entry of the log.
     func checkBuilds(_ commands: [Command], from before: ClusterState, to after: ClusterState) {
+        extras.builds.ofAPI.formUnion(
+            after.service(named: "api")?.spec.task.container?.builds ?? []
+        )
         if let image = after.service(named: "api")?.spec.task.container?.image,
             image != before.service(named: "api")?.spec.task.container?.image
         {

@@ -74,6 +74,11 @@ extension SwarmWorld {
             var answers = ask(sweep.questions, for: deploy)
             answers.merge(ask(sweep.deletions(after: answers), for: deploy)) { $1 }
             (status, commands) = (sweep.status(answers), sweep.commands(after: answers))
+            // The operator has asked to delete them, and has been told that they stay behind.
+            for record in state.volumes.allRecords
+            where !commands.isEmpty && state.node(record.node) == nil
+                && status.notes.contains(where: { $0.hasPrefix("the volume \(record.name) on") })
+            { extras.data.waived.insert(record.name) }
         }
         send(commands, deploy) { result in
             if case .done = result { then(.answered(status)) } else { then(result) }
