@@ -189,7 +189,7 @@ extension SwarmWorld {
             {
                 figures["second writers", default: 0] += 1
                 submit([.removeService(other.id)])
-            } else if problem.contains("it was removed"), !lost.isEmpty {
+            } else if problem.contains("it was removed; to start"), !lost.isEmpty {
                 figures["fresh starts", default: 0] += 1
                 extras.data.waived.formUnion(lost)
                 submit([.changeVolumes(VolumeChange(.accept, slot, id: generator.next()))])

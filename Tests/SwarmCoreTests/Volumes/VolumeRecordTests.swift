@@ -158,6 +158,23 @@ final class VolumeRecordTests {
         #expect(try cluster.nodes(db).sorted() == homes && cluster.listed == "")
     }
 
+    @Test("if the node of a removed volume has left too, the advice is a command that works")
+    func removedWithNode() throws {
+        let db = try cluster.makeDatabase(label: "pinned")
+        let home = try #require(try cluster.nodes(db).first)
+        try cluster.crash(db)
+        try cluster.report(VolumeSighting("data"), from: home)
+        cluster.agents.away.insert(home)
+        try cluster.apply(.removeNode(home, isForced: true, blacklistUntil: .zero))
+        #expect(try cluster.nodes(db) == [])
+        for text in [cluster.problems(db), cluster.listed] {
+            #expect(text.contains("move --no-copy db.1 NODE") && !text.contains("accept"))
+        }
+        let other = try #require(cluster.state.allNodes.last).id
+        try cluster.change(.choose, to: other)
+        #expect(try cluster.nodes(db) == [other] && cluster.listed == "")
+    }
+
     @Test(
         "a new service with the same program waits for the old one",
         arguments: ["shared", "removed", "command"]

@@ -125,12 +125,18 @@ extension ClusterState {
                 "the copy on \(record.hostname) is \(flaw); start the node that has the current one, or use this one with \(choice)"
         }
         if record.isMissing || record.wasLost, isPinned(mount, on: record.node) {
-            return
-                "it was removed; to start with what is there now, run 'waggle volume accept \(name(of: slot))'"
+            return nodes[record.node] == nil
+                ? "it was removed; that node has left the swarm, so run \(freshStart(of: slot))"
+                : "it was removed; to start with what is there now, run 'waggle volume accept \(name(of: slot))'"
         }
         guard record.isMoved, let source = unmarkedSource(of: record) else { return nil }
         return
             "\(source.hostname) has not marked its copy as outdated yet; if that node is gone, run \(choice)"
+    }
+
+    /// The command for a slot whose node has left; `accept` would have no copy to take.
+    func freshStart(of slot: ServiceSlot) -> String {
+        "'waggle volume move --no-copy \(name(of: slot)) NODE'"
     }
 
     /// Until the source of a move has its mark, a restored backup could start a task on it.

@@ -109,7 +109,9 @@ extension ClusterState {
             return
                 Complaint(
                     "the volume \(use.name) of \(task) on \(record.hostname) was removed",
-                    fix: "restore it if you can, then run 'waggle volume accept \(task)'"
+                    fix: nodes[record.node] == nil
+                        ? "that node has left the swarm, so run \(freshStart(of: use.slot))"
+                        : "restore it if you can, then run 'waggle volume accept \(task)'"
                 )
         }
         if record.mark.kind != .remote,
