@@ -36,9 +36,10 @@ extension ClusterState {
                 hostname(of: former.node) != former.hostname
                 || former.isMissing && volumes.common.isRestored
             guard isReplaced || nodes[former.node]?.value.status.state == .down else { return }
+            let ownData = known.flatMap { isOfOtherMachine($0) ? nil : $0.mark.data }
             rekey(former, to: node, stamp)
             point(
-                volumes.uses(of: report.name, on: node).filter { $0.data == known?.mark.data },
+                volumes.uses(of: report.name, on: node).filter { $0.data == ownData },
                 at: record(of: report.name, on: node)
             )
         }
@@ -94,6 +95,12 @@ extension ClusterState {
                 && other.stage != .marked && other.mark.generation == 0
             return (isUnmarked || other.mark.data == found.mark?.data) && !wasBeside(other, node)
         }
+    }
+
+    /// Whether a manager was restored under another hostname, and has not yet reported this record's volume there.
+    private func isOfOtherMachine(_ record: VolumeRecord) -> Bool {
+        rulesVersion >= .oneShots && volumes.common.isRestored && nodes[record.node] != nil
+            && record.hostname != hostname(of: record.node)
     }
 
     /// The ids that a node's machine may have had before, and that still have records of a volume.
@@ -221,7 +228,12 @@ extension ClusterState {
             else { continue }
             record.mark = VolumeMark(.earlier, data: data, generation: record.mark.generation + 1)
             record.stage = .exists
-            if record.isMissing { erase(record, stamp) } else { write(record, stamp) }
+            // Another machine's volume of this name must not get that mark.
+            if record.isMissing || isOfOtherMachine(record) {
+                erase(record, stamp)
+            } else {
+                write(record, stamp)
+            }
         }
     }
 }
