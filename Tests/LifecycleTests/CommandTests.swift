@@ -93,6 +93,21 @@ struct CommandTests {
         #expect(Self.name(engine.phase) == "inactive")
     }
 
+    @Test("a manager that leaves goes on after 30 s if its demotion gets no answer")
+    func unansweredDemotion() {
+        var engine = NodeLifecycle(runsTasks: false, seed: 1, at: .zero)
+        let departure = NodeLifecycle.Departure(stage: .demoting, since: .zero, replies: [])
+        engine.phase = .leaving(Self.member(.manager).id, departure)
+        engine.steps.running = .apply([])
+        let limit = Moment.zero.advanced(milliseconds: 30_000)
+        #expect(engine.nextWake?.moment == limit)
+        engine.wake(at: limit)
+        let story = Self.outputs(of: &engine).map { output in
+            if case .begin(_, let step) = output { Self.name(step) } else { Self.name(output) }
+        }
+        #expect(story == ["cancel", "startRemoval"])
+    }
+
     @Test("an empty manager keeps its place in the log that addresses it, so it needs no quorum")
     func invitation() {
         let (old, new) = (

@@ -125,6 +125,7 @@ extension NodeLifecycle {
         switch departure.stage {
         case .demoting:
             guard let own, state.managers.count > 1 else { return enter(.releasing, at: now) }
+            enter(.demoting, at: now)
             return begin(.apply([own.demotion]))
         case .awaitingDemotion:
             // It stays a member if the others would lose their quorum; the user was warned.
@@ -150,6 +151,14 @@ extension NodeLifecycle {
             return enter(.stopping, at: now)
         case .stopping: return isStopped() && begin(.clear(id))
         }
+    }
+
+    /// When a manager that leaves stops waiting for its demotion: without a quorum, an entry of the log gets no answer.
+    var demotionLimit: Moment {
+        guard case .leaving(_, let departure) = phase, departure.stage == .demoting,
+            case .apply? = steps.running
+        else { return .distantFuture }
+        return departure.since.advanced(milliseconds: Rules.consensus)
     }
 
     /// Goes on to a stage of leaving.

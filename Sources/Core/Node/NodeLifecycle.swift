@@ -101,6 +101,11 @@ package struct NodeLifecycle: ~Copyable, Engine {
 
     package mutating func wake(at now: Moment) {
         node?.wake(at: now, calendar: calendar.date)
+        if demotionLimit <= now {
+            steps.running = nil
+            put(.cancel(steps.count))
+            enter(.releasing, at: now)
+        }
         if manager?.takeLook(at: now) == true { put(.lookAtManager) }
         let member = phase.command == nil ? phase.activeMember : nil
         if storage.takeAttempt(isPossible: member != nil, at: now), let member {
@@ -110,7 +115,9 @@ package struct NodeLifecycle: ~Copyable, Engine {
     }
 
     package var nextWake: (moment: Moment, reason: WakeReason)? {
-        var next = (moment: min(steps.due, storage.nextAttempt), reason: WakeReason.lifecycle)
+        var next = (
+            moment: min(steps.due, storage.nextAttempt, demotionLimit), reason: WakeReason.lifecycle
+        )
         for waiter in waiters { next.moment = min(next.moment, waiter.limit) }
         if let due = ask({ $0.nextWake }), due < next.moment { next = (due, .node) }
         if let due = manager?.nextLook, due < next.moment { next = (due, .manager) }
