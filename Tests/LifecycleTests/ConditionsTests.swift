@@ -61,6 +61,31 @@ struct ConditionsTests {
         world.expectSound()
     }
 
+    @Test("a worker that needs 12 s to store its tasks stays ready", arguments: seeds)
+    func slowOrders(seed: UInt64) throws {
+        let world = try swarm(seed)
+        world.advance(milliseconds: 30_000)
+        world.machines[4].disk.orderSyncMilliseconds = 3_000
+        world.strike(.kill, 4, for: 100)
+        world.advance(milliseconds: 60_000)
+        #expect(world.isWhole && world.figures["down"] == nil, "\(world.ending)")
+        world.expectSound()
+    }
+
+    @Test("a worker whose disk hangs lists that and is down, until the write ends")
+    func hangingOrders() throws {
+        let world = try swarm(9)
+        world.advance(milliseconds: 30_000)
+        world.machines[4].disk.orderSyncMilliseconds = 15_000
+        world.strike(.kill, 4, for: 100)
+        #expect(world.wait(seconds: 32) { world.figures["down"] == 1 }, "\(world.ending)")
+        let problems = try #require(world.machines[4].daemon).engine.problems.lasting
+        #expect(problems.contains { $0.text.contains("more than 15 seconds") }, "\(problems)")
+        world.machines[4].disk.orderSyncMilliseconds = nil
+        #expect(world.wait(seconds: 120) { world.isWhole }, "\(world.ending)")
+        world.expectSound()
+    }
+
     @Test("within 30 s, a dead worker is down and a dead leader is replaced", arguments: seeds)
     func failures(seed: UInt64) throws {
         let world = try swarm(seed)

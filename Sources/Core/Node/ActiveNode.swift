@@ -11,7 +11,8 @@ package import SwarmCore
 ///
 /// Orders are stored before they are carried out, and statuses before they are reported, so the
 /// node goes on after a restart without a manager. Both wait for the end of the turn, which stores
-/// everything at once. A manager has a session too, perhaps with itself.
+/// everything at once. The session and the networks go on during a write, so a slow disk costs no
+/// heartbeat. A manager has a session too, perhaps with itself.
 package struct ActiveNode: ~Copyable {
     package enum Input: Sendable {
         case session(NodeSession.Input)
@@ -23,7 +24,7 @@ package struct ActiveNode: ~Copyable {
         case network(NetworkUpkeep.Input)
         /// The answer to `look`.
         case facts(NodeFacts)
-        /// Why a write of the orders has failed; nil only after `storeAll` has succeeded.
+        /// The answer to each output that stores something, with the reason if it has failed.
         case stored(NodeFault?)
     }
 
@@ -34,7 +35,7 @@ package struct ActiveNode: ~Copyable {
         case storeTasks(Assignment)
         /// Add the changes and then the statuses to the stored tasks; the assignment has both.
         case storeChanges([AssignmentChange], [TaskStatusReport], Assignment)
-        /// Store the swarm and the tasks again, and answer with `stored`.
+        /// Store the swarm and the tasks again.
         case storeAll(NodeOrders)
         /// The orders for the following steps and jobs.
         case publish(NodeOrders)
@@ -56,6 +57,14 @@ package struct ActiveNode: ~Copyable {
         var isEmpty: Bool { !hasSwarm && !hasTasks && !hasOrders && work.isEmpty }
     }
 
+    /// What a turn does once its orders are stored.
+    private struct Effects {
+        var orders: NodeOrders
+        var hasOrders: Bool
+        var outputs: [Output] = []
+        var inputs: [NodeSession.Input] = []
+    }
+
     private static let lookMilliseconds: UInt64 = 1_000
 
     private var layout = PassedByAddress()
@@ -68,6 +77,8 @@ package struct ActiveNode: ~Copyable {
     private var orders: NodeOrders
     private var storage = OrderStorage()
     private var turn = Turn()
+    /// The orders that are carried out, and the effects that wait for a write.
+    private var stored: (orders: NodeOrders, next: Effects?)
     /// Why the container engine cannot be used.
     private(set) var engineProblem: String?
     /// Whether managers do not know the node's description yet.
@@ -89,6 +100,7 @@ package struct ActiveNode: ~Copyable {
     ) {
         self.member = member
         self.orders = orders
+        stored = (orders, nil)
         self.isNew = isNew
         session = NodeSession(
             managers: Self.managers(of: member, orders),
@@ -111,6 +123,7 @@ package struct ActiveNode: ~Copyable {
     init(removing runsTasks: Bool, at now: Moment) {
         member = nil
         orders = NodeOrders()
+        stored = (NodeOrders(), nil)
         isNew = false
         session = NodeSession(managers: [], address: "", seed: 0, at: now)
         session.handle(.leave, at: now)
@@ -128,7 +141,7 @@ package struct ActiveNode: ~Copyable {
     var isConnected: Bool { session.isOpen }
     var trouble: Complaint? { orders.trouble }
     var removal: Complaint? { orders.removal }
-    var hasAssignment: Bool { orders.assignment != nil && !turn.hasTasks }
+    var hasAssignment: Bool { stored.orders.assignment != nil }
     /// Whether it is known if the node can run tasks.
     var isSettled: Bool { network.isSettled }
 
@@ -190,7 +203,8 @@ package struct ActiveNode: ~Copyable {
             turn.hasOrders = true
         case .closed: isTelling = false
         case .stored(let fault):
-            if let line = storage.note(fault, at: now) { outputs.append(.log(line)) }
+            if let line = storage.end(fault, at: now) { outputs.append(.log(line)) }
+            proceed(at: now)
         case .work(let input):
             if case .connected = input {
                 engineProblem = nil
@@ -223,16 +237,16 @@ package struct ActiveNode: ~Copyable {
             nextLook = now.advanced(milliseconds: Self.lookMilliseconds)
             outputs.append(.look)
         }
+        if let line = storage.noteTime(now) { outputs.append(.log(line)) }
         session.wakeIfDue(at: now)
         work?.wakeIfDue(at: now)
         collect(at: now)
         commit(at: now, calendar: calendar)
-        if storage.takeAttempt(at: now) { outputs.append(.storeAll(orders)) }
-        for job in network.jobs(orders, at: now) { outputs.append(.network(job)) }
+        for job in network.jobs(stored.orders, at: now) { outputs.append(.network(job)) }
     }
 
     var nextWake: Moment {
-        if !turn.isEmpty { return .zero }
+        if !turn.isEmpty, !storage.isBusy { return .zero }
         let next = min(
             session.nextWake?.moment ?? .distantFuture,
             nextLook,
@@ -296,6 +310,8 @@ package struct ActiveNode: ~Copyable {
         case .drained(let task, let isConfirmed):
             work?.handle(.drained(task, isConfirmed: isConfirmed), at: now)
             return
+        // A node that can carry out nothing has to be down, so that its tasks are replaced.
+        case .send(.beat), .send(.hello): if storage.isHanging { return }
         case .connect, .send, .close, .renew, .renewed, .answerCall: break
         }
         outputs.append(.link(output))
@@ -319,9 +335,18 @@ package struct ActiveNode: ~Copyable {
         }
     }
 
-    /// Stores what the turn has changed, and only then passes on its steps and reports.
+    /// Ends the turn, unless the one before is still being stored.
     private mutating func commit(at now: Moment, calendar: Timestamp) {
-        if turn.isEmpty { return }
+        if storage.isBusy { return }
+        let isRetry = storage.takeAttempt(at: now)
+        if !turn.isEmpty { stored.next = endTurn(at: now, calendar: calendar) }
+        if isRetry { storage.add(.storeAll(orders)) }
+        proceed(at: now)
+        collect(at: now)
+    }
+
+    /// Adds the writes for what the turn has changed.
+    private mutating func endTurn(at now: Moment, calendar: Timestamp) -> Effects {
         let done = turn
         turn = Turn()
         var report: (number: UInt64, statuses: [TaskStatusReport])?
@@ -332,34 +357,42 @@ package struct ActiveNode: ~Copyable {
             // An earlier batch of this turn has timed out, and this one repeats it.
             report = (number, statuses)
         }
-        if done.hasSwarm, let swarm = orders.swarm { outputs.append(.storeSwarm(swarm)) }
+        if done.hasSwarm, let swarm = orders.swarm { storage.add(.storeSwarm(swarm)) }
         if let assignment = orders.assignment {
             if done.changes.contains(where: \.isComplete) {
-                outputs.append(.storeTasks(assignment))
+                storage.add(.storeTasks(assignment))
             } else if done.hasTasks || report != nil {
-                outputs.append(.storeChanges(done.changes, report?.statuses ?? [], assignment))
+                storage.add(.storeChanges(done.changes, report?.statuses ?? [], assignment))
             }
         }
         let hasOrders = done.hasSwarm || done.hasTasks || done.hasOrders
-        if hasOrders || report != nil { outputs.append(.publish(orders)) }
-        if hasOrders { network.noteOrders() }
-        for output in done.work { pass(output) }
-        for case .attach(let requests) in done.work { session.handle(.attached(requests), at: now) }
-        for case .drain(let task) in done.work { session.handle(.drain(task), at: now) }
-        if let report { session.handle(.report(report.number, report.statuses), at: now) }
-        collect(at: now)
+        var effects = Effects(orders: orders, hasOrders: hasOrders)
+        if hasOrders || report != nil { effects.outputs.append(.publish(orders)) }
+        for output in done.work {
+            switch output {
+            case .report: break
+            case .attach(let requests): effects.inputs.append(.attached(requests))
+            case .drain(let task): effects.inputs.append(.drain(task))
+            case .begin(let id, let step, var task):
+                // Managers do not send back what the node has reported, such as its container.
+                if task?.isAttachment == false, let status = work?.status(of: id.task) {
+                    task?.status = status
+                }
+                effects.outputs.append(.work(.begin(id, step, task)))
+            case .list, .survey, .cancel, .standalone: effects.outputs.append(.work(output))
+            }
+        }
+        if let report { effects.inputs.append(.report(report.number, report.statuses)) }
+        return effects
     }
 
-    private mutating func pass(_ output: Work.Output) {
-        switch output {
-        case .report, .attach, .drain: break
-        case .begin(let id, let step, var task):
-            // Managers do not send back what the node has reported, such as its container.
-            if task?.isAttachment == false, let status = work?.status(of: id.task) {
-                task?.status = status
-            }
-            outputs.append(.work(.begin(id, step, task)))
-        case .list, .survey, .cancel, .standalone: outputs.append(.work(output))
-        }
+    /// Begins the next write; after the last one, passes on the turn's steps and reports.
+    private mutating func proceed(at now: Moment) {
+        if let write = storage.takeWrite(at: now) { outputs.append(write) }
+        guard !storage.isBusy, let effects = stored.next.take() else { return }
+        stored.orders = effects.orders
+        if effects.hasOrders { network.noteOrders() }
+        outputs += effects.outputs
+        for input in effects.inputs { session.handle(input, at: now) }
     }
 }

@@ -13,7 +13,7 @@ import Waiting
 
 /// The node's thread: it passes inputs to the engine and carries out its outputs.
 ///
-/// It waits for the disk only to store orders and certificates; steps run as tasks.
+/// It waits for the disk only to store certificates, and when a node starts or stops; steps run as tasks.
 struct NodeLoop: ~Copyable {
     /// What this thread has of a running node.
     private struct Running: ~Copyable {
@@ -22,7 +22,7 @@ struct NodeLoop: ~Copyable {
         let parts: NodeParts
         /// Both are nil for a node that only removes its containers.
         var link: ManagerLink?
-        var orders: StoredOrders?
+        let writer: OrderWriter?
     }
 
     private let steps: NodeSteps
@@ -168,12 +168,12 @@ struct NodeLoop: ~Copyable {
                 let (handlers, calls) = (steps.calls, link.calls)
                 Task { await handlers.answer(id, request, by: calls) }
             }
-        case .storeSwarm(let swarm): store { try $0?.store(swarm) }
-        case .storeTasks(let tasks): store { try $0?.store(tasks) }
+        case .storeSwarm(let swarm): node?.writer?.begin { try $0?.store(swarm) }
+        case .storeTasks(let tasks): node?.writer?.begin { try $0?.store(tasks) }
         case .storeChanges(let changes, let statuses, let tasks):
-            store { try $0?.store(statuses, after: changes, of: tasks) }
+            node?.writer?.begin { try $0?.store(statuses, after: changes, of: tasks) }
         case .storeAll(let orders):
-            store(isComplete: true) { stored in
+            node?.writer?.begin { stored in
                 if let swarm = orders.swarm { try stored?.store(swarm) }
                 if let tasks = orders.assignment { try stored?.store(tasks) }
             }
@@ -186,21 +186,6 @@ struct NodeLoop: ~Copyable {
             engine.handle(.node(.facts(facts)), at: Clock.now())
         case .log(let line): logger.log(line)
         }
-    }
-
-    private mutating func store(
-        isComplete: Bool = false,
-        _ write: (inout StoredOrders?) throws -> Void
-    ) {
-        guard var running = node.take() else { return }
-        var fault: NodeFault?
-        do {
-            try write(&running.orders)
-        } catch {
-            fault = NodeFault(error)
-        }
-        node = consume running
-        if isComplete || fault != nil { engine.handle(.node(.stored(fault)), at: Clock.now()) }
     }
 
     private mutating func store(_ member: Member) {
@@ -232,10 +217,7 @@ struct NodeLoop: ~Copyable {
         case .startNode(let member): return start(id, member.id, member)
         case .startRemoval(let node): return start(id, node, nil)
         case .stopNode:
-            // An earlier version reads only the tasks.
-            if node?.orders?.hasStatuses == true, let tasks = parts?.node.orders.value.assignment {
-                store { try $0?.store(tasks) }
-            }
+            node?.writer?.close(with: parts?.node.orders.value.assignment)
             node = nil
         case .stopManager: manager = nil
         default: break
@@ -250,16 +232,11 @@ struct NodeLoop: ~Copyable {
             let link = try member.map {
                 try ManagerLink($0.identity.port, wakingOn: steps.inbox.signal)
             }
-            var stored: StoredOrders?
-            var orders = NodeOrders()
-            if member != nil {
-                let read = StoredOrders(in: folder)
-                orders = read.orders
-                stored = consume read
-            }
             let post: @Sendable (ActiveNode.Input) -> Void = { [inbox = steps.inbox] in
                 inbox.post(.node($0, number))
             }
+            let writer = member.map { _ in OrderWriter(in: folder, post: post) }
+            let orders = writer?.orders ?? NodeOrders()
             let (machine, watched) = (steps.settings.facts, Watched(orders))
             let containers = NodeContainers(
                 AgentNode(id: id, hostname: machine.name, platform: machine.platform),
@@ -282,7 +259,7 @@ struct NodeLoop: ~Copyable {
                 number: number,
                 parts: NodeParts(running, steps.settings, steps.machine),
                 link: link,
-                orders: stored
+                writer: writer
             )
             tls = member.flatMap { try? NodeDescription.TLS($0.identity) }
             result = .success(.orders(orders))

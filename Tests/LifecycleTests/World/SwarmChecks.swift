@@ -132,6 +132,7 @@ extension SwarmWorld {
         if machine.isActive, !machine.isReachable, !machine.isIsolated {
             fail("\(machine.name) counts as down, and does not know that it is isolated")
         }
+        if machine.disk.isHanging { return }
         // An earlier leader may have decided it before its log was cut off.
         guard machine.awaySince == nil, let steady = checks.steadySince else { return }
         let since = max(machine.backSince, steady)

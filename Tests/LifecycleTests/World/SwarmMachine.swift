@@ -22,8 +22,13 @@ final class SwarmMachine {
         var isLogFull = false
         /// The time that a manager needs to read its log.
         var readMilliseconds: UInt64 = 0
+        /// The time of a sync of the node's orders, if it is not that of the world's conditions.
+        var orderSyncMilliseconds: UInt64?
         /// The run of the node whose orders cannot be stored, and since when.
         var failedWrite: (boot: Int, generation: Int, since: Moment)?
+
+        /// Whether a single sync outlasts the node's patience with a write.
+        var isHanging: Bool { orderSyncMilliseconds ?? 0 >= 15_000 }
     }
 
     let name: String

@@ -137,16 +137,18 @@ extension SwarmWorld {
         let machine = machines[place]
         switch output {
         case .link(let output): perform(output, daemon, place)
-        case .storeSwarm(let swarm): store(on: machine, hasTasks: false) { $0.swarm = swarm }
-        case .storeTasks(let tasks): store(on: machine, hasTasks: true) { $0.assignment = tasks }
+        case .storeSwarm(let swarm):
+            store(on: place, syncs: 2, hasTasks: false) { $0.swarm = swarm }
+        case .storeTasks(let tasks):
+            store(on: place, syncs: 4, hasTasks: true) { $0.assignment = tasks }
         case .storeChanges(let changes, let statuses, let tasks):
-            store(on: machine, hasTasks: !changes.isEmpty) { stored in
+            store(on: place, syncs: 1, hasTasks: !changes.isEmpty) { stored in
                 for change in changes { stored.assignment?.apply(keepingReports: change) }
                 if stored.assignment == nil { stored.assignment = tasks }
                 stored.assignment?.note(statuses)
             }
         case .storeAll(let orders):
-            store(on: machine, hasTasks: false, isComplete: true) {
+            store(on: place, syncs: 6, hasTasks: false) {
                 ($0.swarm, $0.assignment) = (orders.swarm, orders.assignment)
             }
         case .publish(let orders):

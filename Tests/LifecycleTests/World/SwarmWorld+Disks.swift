@@ -46,19 +46,28 @@ extension SwarmWorld {
         member.raft.handle(.storageIsShort(machines[place].disk.isLogFull), at: now)
     }
 
-    /// Stores orders as `StoredOrders` does; `isComplete` is the answer to `storeAll`.
+    /// Stores orders as `OrderWriter` does; a write that the daemon does not outlive is lost.
     func store(
-        on machine: SwarmMachine,
+        on place: Int,
+        syncs: UInt64,
         hasTasks: Bool,
-        isComplete: Bool = false,
-        _ write: (inout NodeOrders) -> Void
+        _ write: @escaping (inout NodeOrders) -> Void
     ) {
-        guard let daemon = machine.daemon else { return }
-        guard machine.disk.isFull else {
-            write(&machine.folder.orders)
-            if isComplete { daemon.engine.handle(.node(.stored(nil)), at: now) }
-            return
+        let machine = machines[place]
+        let generation = machine.daemon?.generation
+        let sync = machine.disk.orderSyncMilliseconds ?? conditions?.syncs[place] ?? 0
+        later(1 + syncs * sync, on: place) { world, daemon in
+            guard daemon.generation == generation else { return }
+            if machine.disk.isFull {
+                world.failWrite(on: machine, daemon, hasTasks: hasTasks)
+            } else {
+                write(&machine.folder.orders)
+            }
+            world.feed(.node(.stored(machine.disk.isFull ? Self.noSpace : nil)), to: place)
         }
+    }
+
+    private func failWrite(on machine: SwarmMachine, _ daemon: SwarmDaemon, hasTasks: Bool) {
         figures["unstored", default: 0] += 1
         if hasTasks { machine.folder.orders.assignment = nil }
         if machine.disk.failedWrite?.generation != daemon.generation
@@ -66,7 +75,6 @@ extension SwarmWorld {
         {
             machine.disk.failedWrite = (machine.boot, daemon.generation, now)
         }
-        daemon.engine.handle(.node(.stored(Self.noSpace)), at: now)
     }
 
     /// A write that has failed for more than ten seconds is on the node's list of problems.

@@ -59,6 +59,11 @@ changes_leader "with loss"
 eventually "all nodes are ready" all_ready
 touch "$work/slow"
 stays "with loss and slow disks"
+before=$(verdicts)
+for n in 1 2 3; do create_on_shop "busy$n" --mode global; done
+for n in 1 2 3; do eventually "each node has stored and started its task of busy$n" answers "busy$n" 4; done
+check "and none has missed its heartbeats for that" diff <(echo "$before") <(verdicts)
+check "these services are removed" docker service rm busy1 busy2 busy3
 changes_leader "with loss and slow disks"
 
 old=$(leader) other=1
