@@ -151,12 +151,18 @@ package enum Sockets {
     }
 
     /// The local address for packets to `peer`, according to the current routes; nil without a
-    /// route.
+    /// route, or without an address that the peer could answer.
     ///
     /// Nothing is sent: connecting a UDP socket only looks up the route.
     package static func source(toward peer: SocketEndpoint) -> IPAddress? {
-        guard let socket = try? datagram(connectedTo: peer) else { return nil }
-        return (try? localEndpoint(of: socket.raw))?.address
+        guard let socket = try? datagram(connectedTo: peer),
+            let own = (try? localEndpoint(of: socket.raw))?.address
+        else { return nil }
+        // The kernel falls back to these while an IPv6 address is absent, or still checked for duplicates.
+        let isFallback =
+            own.isLinkLocal && !peer.address.isLinkLocal
+            || own.isLoopback && !peer.address.isLoopback
+        return own.isV6 && isFallback ? nil : own
     }
 
     /// Starts to connect a TCP socket to `endpoint`; it becomes writable when it is connected.
