@@ -87,6 +87,21 @@ struct HealingTests {
         #expect(machine.folder.member?.host == Self.new)
     }
 
+    @Test("a worker that has moved to a spare address returns once a new session takes the old way")
+    func returns() throws {
+        let (world, place) = try calm(.worker, isChosen: false)
+        let machine = world.machines[place]
+        let old = try #require(machine.folder.member?.host)
+        machine.give(Self.new)
+        world.advance(milliseconds: 4_000)
+        #expect(machine.folder.member?.host == Self.new)
+        machine.addresses?.present.append(old)
+        machine.addresses?.towardManagers = old
+        world.strike(.cut, place, for: 20_000)
+        world.advance(milliseconds: 27_000)
+        #expect(machine.folder.member?.host == old)
+    }
+
     @Test(
         "any other node names its lost address and the repair, also after a restart",
         arguments: [

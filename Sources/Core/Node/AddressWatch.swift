@@ -21,7 +21,7 @@ package struct MachineAddresses: Hashable, Sendable {
 /// had and lacks now is lost. A worker that chose its address itself takes the one from which it
 /// reaches the managers; only the operator can move any other node.
 struct AddressWatch: Sendable {
-    /// The way to the managers at the first look, which the node's address was chosen for.
+    /// The way to the managers at the first look or the last move, which the node's address was chosen for.
     private var firstWay: IPAddress??
     private var last = MachineAddresses()
     private var wasConnected = false
@@ -44,6 +44,7 @@ struct AddressWatch: Sendable {
             let port = SocketEndpoint(old.address)?.port
         {
             member.address = "\(SocketEndpoint(address: way, port: port))"
+            firstWay = way
         }
         member.localAddresses = member.addresses.filter {
             seen.present.contains($0) || old.localAddresses.contains($0)
