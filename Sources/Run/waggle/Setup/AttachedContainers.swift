@@ -26,7 +26,7 @@ struct AttachedContainers {
         }
     }
 
-    /// How long the first manager may take to create a network.
+    /// How long the managers may take to create a network, or to elect a leader.
     private static let patienceSeconds = 60
 
     private let path: String
@@ -119,6 +119,7 @@ struct AttachedContainers {
             [Entry].self
         )
         let engine = try await LocalDockerd.required().api
+        let limit = ContinuousClock.now + .seconds(Self.patienceSeconds)
         var left: [Entry] = []
         // Those with an address first, before another one takes it.
         for entry in all.filter(\.hasAddress) + all.filter({ !$0.hasAddress }) {
@@ -129,7 +130,7 @@ struct AttachedContainers {
                 ) == 404 {
                     continue
                 }
-                try await restart(entry, api, engine)
+                try await restart(entry, api, engine, until: limit)
                 SetupCommand.say(
                     "container \(entry.containerName): \(entry.networks == [:] ? "started" : "connected")"
                 )
@@ -145,12 +146,17 @@ struct AttachedContainers {
             .refuse(besides: [])
     }
 
-    private func restart(_ entry: Entry, _ api: LocalAPI, _ engine: LocalAPI) async throws {
+    private func restart(
+        _ entry: Entry,
+        _ api: LocalAPI,
+        _ engine: LocalAPI,
+        until limit: ContinuousClock.Instant
+    ) async throws {
         let (id, networks) = (entry.id, entry.networks.objectValue ?? [])
         let isWaggle = api.client.socketPath != engine.client.socketPath
         // Its restart policy may have started it without its networks.
         if !networks.isEmpty {
-            try await send(["containers", id, "stop"], nil, to: api, waits: false)
+            try await send(["containers", id, "stop"], nil, to: api, waits: false, until: limit)
         }
         for network in networks {
             let body: JSONValue = [
@@ -164,28 +170,35 @@ struct AttachedContainers {
                 ["networks", network.key, "connect"],
                 body,
                 to: api,
-                waits: entry.running != false
+                waits: entry.running != false,
+                until: limit
             )
         }
         // A worker asks the managers for a network only when the container starts.
         if entry.running != false {
-            try await send(["containers", id, "start"], nil, to: api, waits: true)
+            try await send(["containers", id, "start"], nil, to: api, waits: true, until: limit)
         }
     }
 
     /// Repeats a request while it lacks a network: nodes join before the first manager creates those.
+    ///
+    /// An error of the server, such as a swarm without a leader, is repeated until `limit`. All containers share
+    /// that time, since some of these errors stay.
     private func send(
         _ path: [String],
         _ body: JSONValue?,
         to api: LocalAPI,
-        waits: Bool
+        waits: Bool,
+        until limit: ContinuousClock.Instant
     ) async throws {
         var last: APIResponse?
         try await awaitNothingMissing(seconds: waits ? Self.patienceSeconds : 5) {
             last = try await api.client.send(
                 APIRequest(method: "POST", path: path, body: body?.bytes ?? [])
             )
-            if last?.status == 404 { _ = try last?.document(in: api.words) }
+            if let last, last.status == 404 || last.status >= 500 && .now < limit {
+                _ = try last.document(in: api.words)
+            }
             return nil
         }
         if last?.status != 304 { _ = try last?.document(in: api.words) }

@@ -51,7 +51,8 @@ create everywhere --mode global-job "${noting[@]}"
 create seed --restart-condition none "${noting[@]}"
 docker swarm update --snapshot-interval 10000 > /dev/null
 printf 'late\r\n\0' | docker secret create late - > /dev/null
-check "a container is attached" inside 2 docker run -d --stop-signal KILL --name tool --network shop --network-alias helper box httpd -f -h /bin
+ln -s /dev/null "$work/device"
+check "a container is attached" inside 2 docker run -d --stop-signal KILL --name tool --device "$work/device:/dev/late" --network shop --network-alias helper box httpd -f -h /bin
 
 rows() { places db shard | while read -r task node; do echo "$task $node $(in_task "$task" "$node" cat /data/row)"; done; }
 answers() { for n in 1 2 3; do [ "$(get -m 1 "192.0.2.$n:8080/cgi-bin/row")" = db.1 ] || return; done; }
@@ -124,7 +125,10 @@ check "so can the join" prints 'in a swarm already' inside 2 "${join[@]}"
 check "a plain undo leaves the swarm parked" prints 'stays parked' inside 3 waggle setup --undo --yes
 check "dockerd is in no swarm" prints inactive inside 3 docker info -f '{{.Swarm.LocalNodeState}}'
 check "replicas that Docker would mix up are a loss" refuses 'accept shard' inside 1 waggle setup --undo --unpark --yes
+rm "$work/device"
 go_back --accept shard
+eventually "a start that fails is tried again" grep -q 'Still waiting.*/device' "$work/2/setup"
+ln -s /dev/null "$work/device"
 check "all nodes go back" have_joined
 check "Waggle's state is parked" test -s "$work"/1/docker/waggle.parked-*/member.json
 check "no rule of Waggle's is left" not prints waggle inside 1 nft list tables
