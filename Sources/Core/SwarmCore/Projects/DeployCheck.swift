@@ -132,8 +132,8 @@ package struct DeployCheck: Sendable {
             {
                 fix =
                     known.takeOver?.services.contains(owner) == true
-                    ? "take the project over without that mount, and add it afterwards"
-                    : "run 'docker service rm \(owner)' and \(move), and deploy again"
+                    ? "take the project over without that mount, and add it afterwards; until then the service runs without that data"
+                    : "run 'docker service rm \(owner)', which stops it and forgets its previous version, but keeps its volumes. Then run \(move), and deploy again"
             }
             return
                 "service \(service.spec.annotations.composeName): it has to run on this node, but its volume \(mount.name) is on \(home.hostname); \(fix)"
