@@ -129,6 +129,22 @@ struct NodeTests {
         }
     }
 
+    @Test("a leader that loses its quorum answers the proposals that it has appended")
+    func lostQuorum() throws {
+        try NodeGroup.withFolder { folder in
+            let group = try NodeGroup(3, in: folder)
+            defer { group.stopAll() }
+            let leader = try #require(group.leader())
+            let leading = leader.status.leader
+            for id in group.ids where id != leading { group.stop(id) }
+            switch group.put("late", "v", at: leader) {
+            // A leader that has already stepped down appends nothing.
+            case .failure(.unknown), .failure(.refused): break
+            case let other: Issue.record("the answer is \(other)")
+            }
+        }
+    }
+
     @Test("a follower answers each proposal, with its result or once its leader is gone")
     func passesOn() throws {
         try NodeGroup.withFolder { folder in

@@ -31,6 +31,26 @@ extension RaftLoop {
         if passed.isEmpty, !results.isEmpty { results.removeAll() }
     }
 
+    /// Gives up proposals whose leader is lost, if no other one decides them in time. Without a
+    /// quorum they would wait until it is back; their outcome stays unknown.
+    mutating func giveUpAppended(at now: Moment, reaching reachable: Set<RaftID>) {
+        if pending.isEmpty { return leaderWait = nil }
+        if leaderWait == nil, raft.leader == nil || raft.term != status.term {
+            leaderWait = LeaderWait(milliseconds: LeaderWait.changeMilliseconds, at: now)
+        }
+        guard
+            leaderWait?.goesOn(at: now, among: raft.membership, isReachable: reachable.contains)
+                == false
+        else { return }
+        leaderWait = nil
+        for (tag, waiting) in pending {
+            guard let term = waiting.position?.term, raft.leader == nil || term < raft.term else {
+                continue
+            }
+            finish(tag, with: .failure(.unknown))
+        }
+    }
+
     /// Keeps the result of an entry, because a forwarded proposal may be applied before its index
     /// is known.
     mutating func keep(_ result: [UInt8], of index: LogIndex) {

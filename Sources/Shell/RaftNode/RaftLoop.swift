@@ -55,6 +55,8 @@ struct RaftLoop: ~Copyable {
     var changing: [ProposalTag: RaftReply<Void>] = [:]
     /// In the order in which they were forwarded.
     var passed: Deque<Passed> = []
+    /// How long appended proposals still wait, once their leader is lost.
+    var leaderWait: LeaderWait?
     /// Results of entries that a client here waits for, or may wait for, until the engine reports
     /// the outcome.
     var results: [LogIndex: [UInt8]] = [:]
@@ -129,6 +131,7 @@ struct RaftLoop: ~Copyable {
             execute()
             reportStanding()
             giveUpPassed(at: now)
+            giveUpAppended(at: now, reaching: connections.reachable)
             giveUpReads(at: now)
             endHandover(at: now)
             connections.send(at: now)
