@@ -436,7 +436,7 @@ struct ProjectRuleTests {
         #expect(homes.refusalToDelete(nil, on: try swarm.id("b")) == nil)
         #expect(
             homes.refusalToMount(nil, on: try swarm.id("a"), named: "a")?.contains(
-                "'waggle volume move shop_db.1 a'"
+                "'waggle volume move shop_db.1 a', after you have removed a service"
             ) == true
         )
         #expect(

@@ -63,12 +63,15 @@ extension [ProjectVolume] {
         guard isOutdated || copy?.isEmpty != false else { return nil }
         let move =
             "waggle volume move \(copy?.isEmpty == false ? "--replace " : "")\(home.task) \(hostname)"
+        // A move takes what a service mounts now, or all volumes of a removed one.
+        let first =
+            home.isDeployed ? "" : ", after you have removed a service that no longer mounts it"
         let there =
             isOneOff && home.container != ""
             ? "run the command with 'docker compose exec' or 'docker exec \(home.container)'"
             : "run the container on \(home.hostname)"
         return
-            "the volume \(home.name) of the project \(home.project) has its data on \(home.hostname), and is \(isOutdated ? "outdated" : "empty") on this node; \(there), or get the data with '\(move)'. To use this node's copy anyway, \(label)"
+            "the volume \(home.name) of the project \(home.project) has its data on \(home.hostname), and is \(isOutdated ? "outdated" : "empty") on this node; \(there), or get the data with '\(move)'\(first). To use this node's copy anyway, \(label)"
     }
 }
 
