@@ -124,18 +124,18 @@ struct NameShard: Sendable {
             blockBytes += edits[index].block.count
         }
         var new = [UInt8](capacity: Self.head + 5 * count + blockBytes) { out in
-            out.append(little: count)
+            for byte in 0..<4 { out.append(count.littleByte(byte)) }
             for index in staying.indices { out.append(staying[index].tag) }
             for index in edits.indices where !edits[index].isRemoved {
                 out.append(Self.tag(edits[index].hash))
             }
             var place = Self.head + 5 * count
             for index in staying.indices {
-                out.append(little: place)
+                for byte in 0..<4 { out.append(place.littleByte(byte)) }
                 place += staying[index].block.count
             }
             for index in edits.indices where !edits[index].isRemoved {
-                out.append(little: place)
+                for byte in 0..<4 { out.append(place.littleByte(byte)) }
                 place += edits[index].block.count
             }
         }
@@ -180,8 +180,9 @@ struct NameShard: Sendable {
     }
 }
 
-extension OutputSpan where Element == UInt8 {
-    fileprivate mutating func append(little value: Int) {
-        for byte in 0..<4 { append(UInt8(truncatingIfNeeded: value >> (8 * byte))) }
+extension Int {
+    /// One byte of the number, where 0 is the least significant.
+    fileprivate func littleByte(_ index: Int) -> UInt8 {
+        UInt8(truncatingIfNeeded: self >> (8 * index))
     }
 }
