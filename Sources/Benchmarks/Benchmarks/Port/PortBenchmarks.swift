@@ -16,7 +16,10 @@ enum PortBenchmarks {
             let runsTasks = arguments[1] == "workers"
             let nodes = try await BenchNode.join(count, token: arguments[2], runsTasks: runsTasks)
             while readLine() != nil {}
-            for node in nodes { try await node.stop() }
+            // All at once, since the others keep the machine busy if their manager is gone.
+            try await withThrowingDiscardingTaskGroup { group in
+                for node in nodes { group.addTask { try await node.stop() } }
+            }
             return
         }
         // Its memory counts, so it is first.
