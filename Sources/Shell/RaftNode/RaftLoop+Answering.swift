@@ -31,8 +31,9 @@ extension RaftLoop {
         if passed.isEmpty, !results.isEmpty { results.removeAll() }
     }
 
-    /// Gives up proposals whose leader is lost, if no other one decides them in time. Without a
-    /// quorum they would wait until it is back; their outcome stays unknown.
+    /// Gives up proposals whose leader is lost, if no other one decides them in time.
+    ///
+    /// Without a quorum they would wait until it is back; their outcome stays unknown.
     mutating func giveUpAppended(at now: Moment, reaching reachable: Set<RaftID>) {
         if pending.isEmpty { return leaderWait = nil }
         if leaderWait == nil, raft.leader == nil || raft.term != status.term {
