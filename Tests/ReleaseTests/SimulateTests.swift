@@ -79,7 +79,7 @@ struct SimulateTests {
         #expect(text.contains("every invariant held"))
     }
 
-    @Test("crashes of 128 nodes are detected as the formula predicts and drained in two seconds")
+    @Test("crashes of 128 nodes are detected as the formula predicts, and drained a probe later")
     func crashes() throws {
         let outcome = try simulate(
             "--json --cases 4 --seed 1000 --seeds 20 --preset lifeguard --preset memberlist-lan"
@@ -97,7 +97,10 @@ struct SimulateTests {
         let memberlist = medians("memberlist-lan", "firstDeadMilliseconds")
         #expect((9400...10_400).contains(memberlist))
         #expect(medians("waggle", "firstDeadMilliseconds") * 100 <= memberlist * 105)
-        #expect(medians("waggle", "firstDrainMilliseconds") <= 2000)
+        let suspicion = medians("waggle", "firstSuspicionMilliseconds")
+        #expect(suspicion <= 2000)
+        // One failed probe drains no member, since a lossy link fails many.
+        #expect((1...600).contains(medians("waggle", "firstDrainMilliseconds") - suspicion))
     }
 
     @Test("in a part of Lifeguard's grid our preset declares no live member dead")
