@@ -16,7 +16,7 @@ enum PortBenchmarks {
             let runsTasks = arguments[1] == "workers"
             let nodes = try await BenchNode.join(count, token: arguments[2], runsTasks: runsTasks)
             while readLine() != nil {}
-            // All at once, since the others keep the machine busy if their manager is gone.
+            // Stop all nodes together: without a manager, running nodes use the CPU to reconnect.
             try await withThrowingDiscardingTaskGroup { group in
                 for node in nodes { group.addTask { try await node.stop() } }
             }
