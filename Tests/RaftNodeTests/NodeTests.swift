@@ -131,18 +131,22 @@ struct NodeTests {
 
     @Test("a leader that loses its quorum answers the proposals that it has appended")
     func lostQuorum() throws {
-        try NodeGroup.withFolder { folder in
-            let group = try NodeGroup(3, in: folder)
-            defer { group.stopAll() }
-            let leader = try #require(group.leader())
-            let leading = leader.status.leader
-            for id in group.ids where id != leading { group.stop(id) }
-            switch group.put("late", "v", at: leader) {
-            // A leader that has already stepped down appends nothing.
-            case .failure(.unknown), .failure(.refused): break
-            case let other: Issue.record("the answer is \(other)")
+        var error: RaftNodeError?
+        // A leader that has already stepped down appends nothing, so such a round shows nothing.
+        for _ in 1...5 {
+            try NodeGroup.withFolder { folder in
+                let group = try NodeGroup(3, in: folder)
+                defer { group.stopAll() }
+                let leader = try #require(group.leader())
+                let leading = leader.status.leader
+                for id in group.ids where id != leading { group.stop(id) }
+                error = #expect(throws: RaftNodeError.self) {
+                    try group.put("late", "v", at: leader).get()
+                }
             }
+            guard case .refused = error else { break }
         }
+        #expect(error == .unknown)
     }
 
     @Test("a follower answers each proposal, with its result or once its leader is gone")
