@@ -126,6 +126,25 @@ final class ServiceStatusTests {
         #expect(found == expected)
     }
 
+    @Test("each container of Compose is found by its id, and by the short one")
+    func ids() throws {
+        let modes: [ServiceSpec.Mode] = [
+            .replicated(replicas: 0), .replicated(replicas: 12), .global,
+            .replicatedJob(concurrentMax: 3, completions: 3),
+        ]
+        for (number, mode) in modes.enumerated() {
+            try create("s\(number)", "web:1") { $0.mode = mode }
+        }
+        try cluster.pass(seconds: 20)
+        let ids = cluster.state.slots(ofProject: "shop").map(\.id)
+        #expect(ids.count == 17)
+        for id in ids {
+            for text in [id, String(id.prefix(12))] {
+                #expect(cluster.state.slots(named: text).map(\.id) == [id])
+            }
+        }
+    }
+
     @Test("a new version waits beside a paused or unhealthy dependency", arguments: [true, false])
     func update(isPaused: Bool) throws {
         let db = try create("db", "db:1")

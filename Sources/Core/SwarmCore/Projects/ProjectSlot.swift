@@ -55,8 +55,13 @@ package struct ProjectSlot: Sendable {
 
     /// No engine has this id, so no request that would change the container reaches one.
     package var id: String {
-        let bytes = Array("\(service.name) \(node.map { "\($0)" } ?? "\(number)")".utf8)
-        return (0..<4).reduce(Self.idPrefix) { text, part in
+        Self.id(of: service, at: node.map { "\($0)" } ?? "\(number)", parts: 4)
+    }
+
+    /// The beginning of the id of a slot, whose `place` is its node or its number; each part has 15 digits.
+    fileprivate static func id(of service: Service, at place: String, parts: UInt64) -> String {
+        let bytes = Array("\(service.name) \(place)".utf8)
+        return (0..<parts).reduce(idPrefix) { text, part in
             text
                 + String(
                     SipHash(key: 0, 0).value(bytes, bytes.indices, and: part) | 1 << 63,
@@ -105,10 +110,10 @@ extension ClusterState {
 
     /// The slots with this name, or with an id that begins so.
     package func slots(named text: String) -> [ProjectSlot] {
-        if ProjectSlot.mayBeID(text),
-            case let found = slots(ofProject: nil).filter({ $0.id.hasPrefix(text) }), !found.isEmpty
-        {
-            return found
+        if ProjectSlot.mayBeID(text) {
+            let found = services.filter { $1.value.isOfProject && mayHave($1.value, id: text) }
+                .flatMap { slots(of: $1.value) }.filter { $0.id.hasPrefix(text) }
+            if !found.isEmpty { return found }
         }
         if text.utf8.count == 64 { return [] }
         let isNumbered = text.utf8.last { !(48...57).contains($0) } == UInt8(ascii: "-")
@@ -137,6 +142,15 @@ extension ClusterState {
             ? ProjectSlot(service, nil, number: task.slot, in: self)
             : slots(of: service).first { $0.task?.node == task.node }
         return slot.map { ($0, task, !old.value.hasStarted, !task.isLive) }
+    }
+
+    /// Rules out most services without making their slots, since Compose inspects each container by its id.
+    private func mayHave(_ service: Service, id text: String) -> Bool {
+        if service.spec.mode?.isByNode == true { return true }
+        return Set(sharedTasks(of: service.id).map(\.value.slot) + [1]).contains { number in
+            let start = ProjectSlot.id(of: service, at: "\(number)", parts: 1)
+            return zip(start.utf8, text.utf8).allSatisfy(==)
+        }
     }
 
     private func slots(of service: Service) -> [ProjectSlot] {
