@@ -86,24 +86,27 @@ package struct SwarmOverview {
     }
 
     private func json(_ service: Service) -> JSONValue {
-        let (counts, tasks) = (TaskCounts(service, in: state), state.tasks(of: service.id))
-        let problems = tasks.filter { $0.shownProblem != "" && $0.observed != .shutdown }
-            .sorted { $0.meta.createdAt > $1.meta.createdAt }
+        let (counts, tasks) = (TaskCounts(service, in: state), state.sharedTasks(of: service.id))
+        let problems = tasks.filter {
+            $0.value.shownProblem != "" && $0.value.observed != .shutdown
+        }
+        .sorted { $0.value.meta.createdAt > $1.value.meta.createdAt }
         let faults = (short[service.name] ?? []) + (health.byService[service.name] ?? [])
         // The newest task speaks for all with the same state and reason.
         var merged: [(task: SwarmTask, reason: String, count: Int)] = []
         for task in problems {
-            let reason = task.shownProblem
+            let (reason, observed) = (task.value.shownProblem, task.value.observed)
             if let known = merged.firstIndex(where: {
-                $0.task.observed == task.observed && $0.reason == reason
+                $0.task.observed == observed && $0.reason == reason
             }) {
                 merged[known].count += 1
             } else if merged.count < Self.problemsMax {
-                merged.append((task, reason, 1))
+                merged.append((task.value, reason, 1))
             }
         }
         let current = tasks.count {
-            SlotStatus($0, in: state) == .healthy && $0.template.value.spec == service.spec.task
+            SlotStatus($0.value, in: state) == .healthy
+                && $0.value.template.value.spec == service.spec.task
         }
         return [
             "name": .string(service.name),

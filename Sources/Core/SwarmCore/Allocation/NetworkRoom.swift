@@ -46,7 +46,8 @@ package struct NetworkRoom: Hashable, Sendable {
 
 extension SwarmTask {
     /// Whether the task's state is unknown, because it was running when its node went down.
-    package func isLost(in state: ClusterState) -> Bool {
-        observed == .running && node.flatMap { state.find($0) }?.value.status.state == .down
+    package func isLost(in state: borrowing ClusterState) -> Bool {
+        guard observed == .running, let node else { return false }
+        return state.find(node)?.value.status.state == .down
     }
 }

@@ -229,7 +229,12 @@ extension ClusterState {
     }
 
     /// Whether a service gets no further task by itself, except by a schedule.
-    package func isAtRest(_ service: Service) -> Bool { ServiceStatus(service, in: self).isAtRest }
+    package func isAtRest(_ service: Service) -> Bool {
+        let places = currentSlots(of: service)
+        // A slot with a standing task is not over, so the others need no status.
+        let deciding = places.first { !$0.standing.isEmpty }.map { [$0] } ?? places
+        return ServiceStatus(service, places: deciding, in: self).isAtRest
+    }
 }
 
 extension Reason {

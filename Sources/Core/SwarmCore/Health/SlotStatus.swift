@@ -54,7 +54,7 @@ package enum SlotStatus: Hashable, Sendable {
     case stopped
 
     /// The status of one task, as if its slot had no other and never got another.
-    package init(_ task: borrowing SwarmTask, in state: ClusterState) {
+    package init(_ task: borrowing SwarmTask, in state: borrowing ClusterState) {
         guard task.isLive else {
             let isByItself = task.hasEndedByItself && task.outsideStop == nil
             self =
@@ -62,8 +62,8 @@ package enum SlotStatus: Hashable, Sendable {
                 ? .lost : !isByItself ? .stopped : task.observed == .complete ? .completed : .failed
             return
         }
-        if task.observed >= .assigned,
-            task.node.flatMap({ state.find($0) })?.value.status.state == .down
+        if task.observed >= .assigned, let node = task.node,
+            state.find(node)?.value.status.state == .down
         {
             self = .lost
         } else {

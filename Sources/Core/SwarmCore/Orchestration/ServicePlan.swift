@@ -220,7 +220,7 @@ extension Service {
 
 extension ClusterState {
     /// Like `tasks(of:)`, without copies.
-    func sharedTasks(of service: ServiceID) -> [Shared<SwarmTask>] {
+    package func sharedTasks(of service: ServiceID) -> [Shared<SwarmTask>] {
         serviceTasks[service]?.tasks.compactMap { tasks[$0.key.second] } ?? []
     }
 }
