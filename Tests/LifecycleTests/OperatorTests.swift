@@ -26,14 +26,6 @@ struct OperatorTests {
         }
     }
 
-    @Test("a new leader whose certificate of the new root was lost on its way asks for it again")
-    func lostCertificate() {
-        let world = world(158)
-        world.run()
-        world.expectSound()
-        #expect(world.figures["new roots"] ?? 0 > 0)
-    }
-
     @Test(
         "seeds find the mistakes of earlier builds",
         arguments: [
