@@ -11,6 +11,7 @@ final class DistantGroup {
         fileprivate var queued: [PersistBatch] = []
         fileprivate var writing: [PersistBatch] = []
         fileprivate var writtenAt = Moment.zero
+        fileprivate var cutOffUntil = Moment.zero
         /// The messages on their way to it, by their sender.
         fileprivate var links: [[(at: Moment, message: RaftMessage)]] = Array(
             repeating: [],
@@ -26,7 +27,7 @@ final class DistantGroup {
     private let roundTrip: UInt64
     private let loss: UInt32
     private var generator: SeededGenerator
-    private var now = Moment.zero
+    private(set) var now = Moment.zero
 
     /// Starts the members.
     ///
@@ -54,6 +55,9 @@ final class DistantGroup {
     var leader: Member? {
         members.filter { !$0.isDead && $0.raft.role == .leader }.max { $0.raft.term < $1.raft.term }
     }
+
+    /// The members with a link on which TCP now repeats one packet for longer than a leader waits.
+    var cutOff: Set<RaftID> { Set(members.filter { now <= $0.cutOffUntil }.map { $0.raft.id }) }
 
     /// Lets time pass while the leader gets a command about twice a second; false if `isDone` stays false.
     @discardableResult
@@ -115,8 +119,11 @@ final class DistantGroup {
             delay += losses == 0 ? roundTrip + 100 : (roundTrip + 200) << (losses - 1)
             losses += 1
         }
-        members[Int(message.to.raw) - 1].links[Int(message.from.raw)].append(
-            (now.advanced(milliseconds: delay), message)
-        )
+        let receiver = members[Int(message.to.raw) - 1]
+        receiver.links[Int(message.from.raw)].append((now.advanced(milliseconds: delay), message))
+        if delay > 1_000 + sender.raft.distance.stallMilliseconds {
+            let end = now.advanced(milliseconds: delay + roundTrip + 2 * Self.step)
+            for member in [sender, receiver] { member.cutOffUntil = max(member.cutOffUntil, end) }
+        }
     }
 }

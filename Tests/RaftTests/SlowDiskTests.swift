@@ -34,7 +34,7 @@ struct SlowDiskTests {
         let (term, applied) = (leader.raft.term, group.members.map(\.applied))
         if seed.isMultiple(of: 2) { #expect(term == first) }
         let isChanged = group.run(seconds: 30) {
-            leader.raft.role != .leader || !leader.raft.notReplicating.isEmpty
+            leader.raft.role != .leader || !leader.raft.notReplicating.isSubset(of: group.cutOff)
         }
         #expect(!isChanged && leader.raft.term == term)
         #expect(zip(group.members, applied).allSatisfy { $0.applied > $1 + 20 })
