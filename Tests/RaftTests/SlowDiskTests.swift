@@ -56,6 +56,47 @@ struct SlowDiskTests {
         #expect(group.run(seconds: 30) { new.applied > applied + 10 })
     }
 
+    /// Five members with slow disks on a local network, and their leader, which has just died.
+    private func withDeadLeader(_ seed: UInt64) throws -> (DistantGroup, DistantGroup.Member) {
+        let group = DistantGroup(5, roundTrip: 0, seed: seed)
+        try #require(group.run(seconds: 30) { group.members.allSatisfy { $0.applied > 3 } })
+        for member in group.members { member.syncMilliseconds = 3_000 }
+        group.run(seconds: 12)
+        let old = try #require(group.leader)
+        old.isDead = true
+        return (group, old)
+    }
+
+    @Test("slow disks do not split the vote", arguments: 0..<48 as Range<UInt64>)
+    func oneTerm(seed: UInt64) throws {
+        let (group, old) = try withDeadLeader(seed)
+        group.run(seconds: 30) { group.leader != nil }
+        #expect(try #require(group.leader).raft.term == old.raft.term.next)
+    }
+
+    @Test("a member that asks for pre-votes and hears no answer does not stop the election")
+    func deafMember() throws {
+        let (group, old) = try withDeadLeader(0)
+        let last = LogPosition(term: old.raft.term, index: LogIndex(1_000))
+        for _ in 0..<15 where group.leader == nil {
+            for member in group.members where member !== old {
+                let message = RaftMessage(
+                    cluster: RaftGroup.cluster,
+                    from: old.raft.id,
+                    to: member.raft.id,
+                    term: old.raft.term.next,
+                    boot: 0,
+                    session: 0,
+                    start: 0,
+                    body: .preVote(RaftMessage.VoteRequest(last: last, isTransfer: false))
+                )
+                member.raft.handle(.received(message), at: group.now)
+            }
+            group.run(seconds: 2)
+        }
+        #expect(group.leader != nil)
+    }
+
     @Test(
         "a leader that gives way knows that its disk is the reason",
         arguments: [2, 3_000] as [UInt64]

@@ -33,6 +33,15 @@ extension Raft {
         return writing.contains(where: \.hasVote) || (ticks < slowUntil && ticks < votedAt + wait)
     }
 
+    /// Gives a node that got this one's pre-vote the time to write its vote, if disks are slow.
+    ///
+    /// Its request comes only after that write, and a campaign meanwhile would split the vote. This
+    /// node waits once between its own campaigns, so one that cannot win does not stop elections.
+    mutating func yieldElection() {
+        guard yieldsUntil == nil, isStalled || ticks < slowUntil else { return }
+        yieldsUntil = ticks + Self.votingTimeouts * UInt64(rules.electionTicks)
+    }
+
     /// Whether the entry at `index` is committed and only waits for this node's disk, which works.
     package func isStoring(_ index: LogIndex) -> Bool {
         index <= log.committed && !writing.isEmpty && writingTicks < hungTicks

@@ -90,6 +90,7 @@ extension Raft {
         if isFree, !isGranted, !isReal, !isRepairing, leader == nil { isBetterPlaced = true }
         // Distant nodes often ask at the same time, and a split vote costs each of them a sync.
         if isGranted, !isReal, message.from < id, !rules.isPlain { preVotes = nil }
+        if isGranted, !isReal, role != .preCandidate || preVotes == nil { yieldElection() }
         if isGranted, isReal {
             // Only for a real vote: repeated pre-votes would otherwise keep all nodes from
             // campaigning.
@@ -131,6 +132,7 @@ extension Raft {
             leader = message.from
             if !isLeaderGone { hasteAt = nil }
         }
+        yieldsUntil = nil
         receiveClearance(message)
         switch message.body {
         case .append(let append): take(append, message)

@@ -91,6 +91,8 @@ extension Raft {
         guard role != .leader, isPromotable, !log.hasUnappliedChange, !isStalled else { return }
         // Pre-votes for the next term would overtake the requests that wait for this node's disk.
         if role == .candidate, votes?[id] == nil, !rules.isPlain { return }
+        if !isTransfer, ticks < yieldsUntil ?? 0 { return }
+        yieldsUntil = nil
         if leader != nil { leaderLoss = isTransfer ? .handedOver : .election }
         if rules.preVotes, !isTransfer {
             preCampaign()

@@ -170,6 +170,8 @@ public struct Raft: ~Copyable, Engine, Sendable {
     var slowUntil: UInt64 = 0
     /// The tick at which this node's last vote became durable.
     var votedAt: UInt64 = 0
+    /// The tick until which this node leaves the election to one that got its pre-vote.
+    var yieldsUntil: UInt64?
     var lastToken: UInt64 = 0
     var hardStateGiven: HardState
     var reported: RoleChange
@@ -380,6 +382,7 @@ public struct Raft: ~Copyable, Engine, Sendable {
         if self.term != term {
             self.term = term
             vote = nil
+            yieldsUntil = nil
         }
         leader = nil
         electionElapsed = 0
