@@ -1,6 +1,8 @@
 """What has to hold once the faults are over. Each check raises `Failure`."""
 
 import collections
+import contextlib
+import ctypes
 import json
 import os
 import pathlib
@@ -14,6 +16,8 @@ from machines import Failure, Lab, Machine, run, socket_in
 from traffic import Talker, ask, spaces, virtual_ips
 from workload import User
 
+# The system call that copies a descriptor of another process; all architectures have this number.
+PIDFD_GETFD = 438
 # The first published port starts this thread, which stays.
 RELAY_THREAD = collections.Counter(f"anon_inode:[{kind}]" for kind in ("eventpoll", "eventfd", "timerfd"))
 
@@ -184,6 +188,22 @@ def descriptors(machine: Machine) -> collections.Counter[str]:
     return kinds
 
 
+def sockets(machine: Machine) -> list[str]:
+    """The daemon's sockets with their addresses, in whichever namespace they are."""
+    assert machine.daemon is not None
+    found, process = [], os.pidfd_open(machine.daemon.pid)
+    for number in os.listdir(f"/proc/{machine.daemon.pid}/fd"):
+        with contextlib.suppress(OSError):
+            if not os.readlink(f"/proc/{machine.daemon.pid}/fd/{number}").startswith("socket:"):
+                continue
+            if (copy := ctypes.CDLL(None).syscall(PIDFD_GETFD, process, int(number), 0)) >= 0:
+                with socket.socket(fileno=copy) as one:
+                    found.append(f"{number} {one.family.name} {one.type.name} {one.getsockname()!r}")
+                    found[-1] += f" to {one.getpeername()!r}"
+    os.close(process)
+    return found
+
+
 def nothing_left(machine: Machine, before: collections.Counter[str]) -> None:
     """A machine that has left its swarm is as it was before it joined."""
     left = {
@@ -198,4 +218,6 @@ def nothing_left(machine: Machine, before: collections.Counter[str]) -> None:
         "descriptors": dict(descriptors(machine) - before - RELAY_THREAD),
     }
     left = {kind: items for kind, items in left.items() if items}
+    if "descriptors" in left:
+        left["all its sockets"] = sockets(machine)
     require(not left, f"{machine.name} has left {left}")
