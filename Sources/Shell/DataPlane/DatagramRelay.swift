@@ -3,8 +3,9 @@ import NIOPosix
 import Overlay
 
 /// Relays the datagrams of one UDP port; each client has a socket towards the target.
-final class DatagramRelay: ChannelInboundHandler {
+final class DatagramRelay: ChannelDuplexHandler {
     typealias InboundIn = AddressedEnvelope<ByteBuffer>
+    typealias OutboundIn = AddressedEnvelope<ByteBuffer>
 
     private struct Flow {
         let target: SocketAddress
@@ -21,6 +22,17 @@ final class DatagramRelay: ChannelInboundHandler {
     init(port: NodePort, relay: PortRelay) {
         self.port = port
         self.relay = relay
+    }
+
+    /// Closes the socket if it cannot have the address; `DatagramBootstrap` would leave it open.
+    func bind(
+        context: ChannelHandlerContext,
+        to address: SocketAddress,
+        promise: EventLoopPromise<Void>?
+    ) {
+        let channel = context.channel
+        promise?.futureResult.whenFailure { _ in channel.close(promise: nil) }
+        context.bind(to: address, promise: promise)
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {

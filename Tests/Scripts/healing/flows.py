@@ -17,8 +17,8 @@ import time
 
 sys.dont_write_bytecode = True
 
-from checks import require
-from machines import Failure, Lab, laboratory, run, until
+from checks import require, sockets
+from machines import Failure, Lab, laboratory, run, socket_in, until
 from traffic import Caller, Talker, ask, create_teller, first_space, spaces, virtual_ips
 
 ON_MANAGER, ON_WORKER = "--constraint=node.role==manager", "--constraint=node.role==worker"
@@ -180,6 +180,16 @@ class Flows:
         require(count < 50, f"{count} programs ran for 50 new networks")
         self.docker("service", "rm", "wide")
 
+    def occupied(self) -> None:
+        """A UDP port that another program has over IPv6 is a problem, and leaves no socket open."""
+        with socket_in(f"/run/netns/{self.worker.space}", socket.SOCK_DGRAM, socket.AF_INET6) as rival:
+            rival.bind(("::1", 8099))
+            create_teller(self.manager, "rival", "--replicas=0", "-p=8099:7/udp")
+            until(30, lambda: "does not answer over IPv6" in str(self.worker.get("/waggle/v1/status")["problems"]))
+            unbound = "AF_INET6 SOCK_DGRAM ('::', 0,"
+            until(5, lambda: require(unbound not in str(sockets(self.worker)), "a socket without a port is open"))
+        self.docker("service", "rm", "rival")
+
     def addresses(self) -> None:
         """A network says in time that it fills up, and the tasks of a lost node do not count as running."""
 
@@ -209,7 +219,7 @@ class Flows:
         until(150, lambda: not talker.is_alive())
 
 
-CHECKS = ["restart", "silence", "datagrams", "routing", "firewall", "programs", "addresses"]
+CHECKS = ["restart", "silence", "datagrams", "routing", "firewall", "programs", "occupied", "addresses"]
 
 if __name__ == "__main__":
     if len(sys.argv) < 2 or not set(sys.argv[2:]) <= set(CHECKS):

@@ -78,7 +78,7 @@ def request(connection: socket.socket, address: Any, path: str, timeout: float) 
     return body
 
 
-def socket_in(namespace: str, kind: int = socket.SOCK_STREAM) -> socket.socket:
+def socket_in(namespace: str, kind: int = socket.SOCK_STREAM, family: int = socket.AF_INET) -> socket.socket:
     """A socket of the network namespace at that path."""
 
     def make() -> socket.socket:
@@ -88,7 +88,7 @@ def socket_in(namespace: str, kind: int = socket.SOCK_STREAM) -> socket.socket:
                     raise OSError("setns failed")
         except OSError as error:
             raise Failure(f"{namespace}: {error}") from error
-        return socket.socket(socket.AF_INET, kind)
+        return socket.socket(family, kind)
 
     with concurrent.futures.ThreadPoolExecutor(1) as thread:
         return thread.submit(make).result()
