@@ -147,7 +147,7 @@ struct NodeLoop: ~Copyable {
                 guard let manager else { continue }
                 var view = manager.look()
                 view.complaints = manager.complaints
-                reports.tell(of: manager, logger)
+                reports.tell(of: manager, in: engine.phase, logger)
                 engine.handle(.manager(view), at: Clock.now())
             case .manage(let number, let chores):
                 if let manager { steps.begin(chores, number, on: manager) }

@@ -110,7 +110,11 @@ def leave(lab: Lab) -> None:
             if TASK not in machine.get(f"/containers/{container}/json")["Config"]["Labels"]:
                 machine.docker("rm", "-f", container)
     for machine in reversed(lab.machines):
+        log = machine.folder / "log"
+        known = log.stat().st_size
         machine.docker("swarm", "leave", "--force", timeout=120)
+        said = log.read_bytes()[known:]
+        checks.require(b"place among the managers is taken" not in said, f"{machine.name} logs {said!r} as it leaves")
 
 
 def main(waggle: str, minutes: float, seed: int) -> None:

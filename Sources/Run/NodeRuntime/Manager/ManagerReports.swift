@@ -17,8 +17,9 @@ struct ManagerReports {
     private var leader: (id: RaftID, term: Term)?
     private var slowSyncs = (count: 0, quietUntil: Moment.zero)
 
-    mutating func tell(of manager: SwarmManager, _ logger: Logger) {
-        let news = Set(manager.news)
+    mutating func tell(of manager: SwarmManager, in phase: NodeLifecycle.Phase, _ logger: Logger) {
+        // The others rightly refuse a manager that leaves.
+        let news: Set<String> = if case .leaving = phase { [] } else { Set(manager.news) }
         for text in news.subtracting(told).sorted() { logger.warning("\(text)") }
         told = news
         let status = manager.raft.status
