@@ -30,7 +30,10 @@ def check(managers: list[Machine]) -> None:
     for name, (flags, _, _) in BROKEN.items():
         command = ("sh", "-c", f'[ -z "$BAD" ] || exit 1; {SERVER}')
         docker("service", "create", "--name", name, *quietly, "--restart-delay=1s", *flags, *command)
-    leader = next(one for one in managers if one.get(f"/nodes/{one.name}")["ManagerStatus"].get("Leader"))
+    # The machine that changes its role may lead too.
+    nodes = managers[0].get("/nodes")
+    (name,) = (node["Description"]["Hostname"] for node in nodes if node.get("ManagerStatus", {}).get("Leader"))
+    (leader,) = (machine for machine in managers[0].lab.machines if machine.name == name)
     leader.stop(signal.SIGKILL)
     leader.start()
     wanted = {name: words for name, (_, words, _) in BROKEN.items()}
