@@ -416,6 +416,39 @@ struct NetworkDBTests {
         for node in 1..<5 { #expect(cluster.nodes[node].streamed < 20_000) }
     }
 
+    @Test("a node that has missed a member's note exchanges tables until it has it")
+    func comparesNotes() {
+        var cluster = VirtualTables(3)
+        func announce(_ note: [UInt8], to nodes: [Int]) {
+            var alive = cluster.nodes[0].alive
+            alive.meta += note
+            for node in nodes {
+                cluster.feed(node, .membership(.updated(alive.node), alive: alive))
+            }
+        }
+        func agree() -> Bool {
+            cluster.run(milliseconds: 1000)
+            for node in cluster.nodes { node.pushPulls = [] }
+            cluster.run(milliseconds: 12_000)
+            return cluster.nodes.allSatisfy { $0.pushPulls.isEmpty }
+        }
+        for note: [UInt8] in [[0, 0, 2], [0, 0, 3], []] {
+            announce(note, to: [0, 1])
+            #expect(!agree())
+            #expect(!cluster.nodes[2].pushPulls.isEmpty)
+            announce(note, to: [2])
+            #expect(agree())
+        }
+        // A member that dies and returns takes its note out of the digest, and brings a new one.
+        announce([0, 0, 2], to: [0, 1, 2])
+        var alive = cluster.nodes[0].alive
+        cluster.feed(2, .membership(.died(alive.node), alive: alive))
+        announce([0, 0, 3], to: [0, 1])
+        alive.meta += [0, 0, 3]
+        cluster.feed(2, .membership(.joined(alive.node), alive: alive))
+        #expect(agree())
+    }
+
     @Test("nodes compare digests of their members and exchange tables only if they differ")
     func comparesMembers() {
         var cluster = VirtualTables(3)

@@ -12,7 +12,10 @@ extension GossipLoop {
             case .counts(let reply): reply(.success(counts))
             case .join(let seeds): membership.handle(.join(seeds), at: now)
             case .resolved(let seed, let addresses): takeAddresses(addresses, of: seed, at: now)
-            case .update(let meta): membership.handle(.update(meta: meta), at: now)
+            case .update(let meta):
+                membership.handle(.update(meta: meta), at: now)
+                let own = membership.table.ownAlive
+                delegate.handle(.membership(.updated(own.node), alive: own), at: now)
             case .leave(let reply):
                 if membership.hasLeft {
                     reply(.success(()))

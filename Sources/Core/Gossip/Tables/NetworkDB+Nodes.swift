@@ -10,6 +10,7 @@ extension NetworkDB {
             if node != own { enter(node, alive, at: now) }
         case .updated(let node):
             if node != own, nodes[node]?.presence != .superseded { describe(node, alive) }
+            countNote(of: node, alive, at: now)
         case .died(let node): if node != own { fail(node, at: now) }
         case .left(let node), .reaped(let node):
             if node != own { takeLeave(of: node, at: now) }
@@ -42,6 +43,7 @@ extension NetworkDB {
         }
         if before != .active { supersede(by: node, alive, at: now) }
         describe(node, alive)
+        countNote(of: node, alive, at: now)
         if before == .active { return }
         // No `recovered` comes for a member that was dead meanwhile.
         nodes[node]?.isDegraded = false
@@ -215,10 +217,20 @@ extension NetworkDB {
         nodes[node]?.presence = presence
         nodes[node]?.since = now
         guard (before == .active) != (presence == .active) else { return }
-        // The member digest covers active nodes and their attachments only.
-        var sum = Self.hash(of: node)
+        // The member digest covers active nodes only.
+        var sum = Self.hash(of: node) &+ (nodes[node]?.noteHash ?? 0)
         for network in attachments(of: node) { sum &+= Self.hash(of: node, network) }
         countMembers(sum, isAdded: presence == .active, at: now)
+    }
+
+    /// Puts a node's note into the member digest, since nothing else shows that one was missed.
+    private mutating func countNote(of node: NodeName, _ alive: Alive?, at now: Moment) {
+        guard let alive, let old = node == own ? ownNoteHash : nodes[node]?.noteHash else { return }
+        let new = Self.hash(of: node, note: codec.note(alive.meta))
+        if node == own { ownNoteHash = new } else { nodes[node]?.noteHash = new }
+        guard new != old, node == own || nodes[node]?.presence == .active else { return }
+        countMembers(new &- old, isAdded: true, at: now)
+        scheduleAck(at: now)
     }
 
     mutating func countMembers(_ hash: UInt64, isAdded: Bool, at now: Moment) {
@@ -475,6 +487,12 @@ extension NetworkDB {
     static func hash(of node: NodeName, _ network: NetworkID) -> UInt64 {
         let hash = SipHash(key: 0x6174_7461, 0x6368_6564)
         return hash.value(network.bytes, 0..<network.bytes.count, and: Self.hash(of: node))
+    }
+
+    /// Zero without a note, as in releases whose digest has no notes.
+    static func hash(of node: NodeName, note: [UInt8]) -> UInt64 {
+        let hash = SipHash(key: 0x6e6f_7465, 0x73)
+        return note.isEmpty ? 0 : hash.value(note, 0..<note.count, and: Self.hash(of: node))
     }
 
     static func isName(_ network: NetworkID) -> Bool {

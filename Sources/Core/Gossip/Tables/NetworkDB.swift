@@ -41,8 +41,9 @@ package struct NetworkDB: ~Copyable, Engine {
     var firstState = FirstState.missing
     /// Ended attachments, in the order in which they are forgotten.
     var detached: [(until: Moment, node: NodeName, network: NetworkID)] = []
-    /// Sum of the hashes of active nodes and their attachments.
+    /// Sum of the hashes of active nodes, their notes and their attachments.
     var membersRoot: UInt64 = 0
+    var ownNoteHash: UInt64
     var membersChangedAt: Moment
     var lastMemberRepair: Moment
     var previousRuns: [(node: NodeName, until: Moment)] = []
@@ -109,6 +110,7 @@ package struct NetworkDB: ~Copyable, Engine {
         var generator = SeededGenerator(seed: seed)
         networkClock = TableClock(times.networks)
         tableClock = TableClock(times.tables)
+        ownNoteHash = Self.hash(of: alive.node, note: codec.note(alive.meta))
         membersChangedAt = now
         lastMemberRepair = now
         lastFlush = now
@@ -123,7 +125,7 @@ package struct NetworkDB: ~Copyable, Engine {
         )
         reapAt = now.advanced(milliseconds: rules.reapInterval)
         self.generator = generator
-        membersRoot = Self.hash(of: own)
+        membersRoot = Self.hash(of: own) &+ ownNoteHash
     }
 
     // MARK: Engine

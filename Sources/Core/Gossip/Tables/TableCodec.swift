@@ -16,6 +16,8 @@ package struct TableCodec: Sendable {
     package let capabilities: @Sendable (_ meta: [UInt8]) -> TableCapabilities
     /// The node and run in a node's meta; nil for any other program.
     package let identity: @Sendable (_ meta: [UInt8]) -> NodeIdentity?
+    /// What follows the fixed part of a node's meta; empty for any other program.
+    package let note: @Sendable (_ meta: [UInt8]) -> [UInt8]
     /// The bytes that a broadcast of this length adds to a compound.
     package let compoundOverhead: @Sendable (_ bytes: Int) -> Int
 
@@ -29,6 +31,7 @@ package struct TableCodec: Sendable {
         readAck: @escaping @Sendable ([UInt8]) -> AckDigest?,
         capabilities: @escaping @Sendable (_ meta: [UInt8]) -> TableCapabilities,
         identity: @escaping @Sendable (_ meta: [UInt8]) -> NodeIdentity?,
+        note: @escaping @Sendable (_ meta: [UInt8]) -> [UInt8],
         compoundOverhead: @escaping @Sendable (_ bytes: Int) -> Int
     ) {
         self.broadcast = broadcast
@@ -40,6 +43,7 @@ package struct TableCodec: Sendable {
         self.readAck = readAck
         self.capabilities = capabilities
         self.identity = identity
+        self.note = note
         self.compoundOverhead = compoundOverhead
     }
 }

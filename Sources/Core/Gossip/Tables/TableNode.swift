@@ -37,6 +37,8 @@ struct TableNode: Sendable {
     var identity: NodeIdentity?
     /// From its latest alive message.
     var incarnation = Incarnation(0)
+    /// What its note adds to the member digest.
+    var noteHash: UInt64 = 0
     var isDegraded = false
     /// When it should be back, as it announced.
     var backBy: Moment?

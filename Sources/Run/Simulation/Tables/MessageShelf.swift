@@ -28,6 +28,7 @@ final class MessageShelf: Sendable {
             readAck: wire.readAck,
             capabilities: wire.capabilities,
             identity: wire.identity,
+            note: wire.note,
             compoundOverhead: wire.compoundOverhead
         )
     }

@@ -16,6 +16,7 @@ extension TableCodec {
         identity: { meta in
             NodeMeta(meta.span).map { NodeIdentity(id: $0.id, boot: $0.boot) }
         },
+        note: { meta in NodeMeta(meta.span).map { Array(meta.dropFirst($0.bytes.count)) } ?? [] },
         compoundOverhead: { TableCompound.overhead($0) }
     )
 }
