@@ -17,6 +17,7 @@ import time
 
 sys.dont_write_bytecode = True
 
+import zone
 from checks import require, sockets
 from machines import Failure, Lab, laboratory, run, socket_in, until
 from traffic import Caller, Talker, ask, create_teller, first_space, spaces, virtual_ips
@@ -190,6 +191,33 @@ class Flows:
             until(5, lambda: require(unbound not in str(sockets(self.worker)), "a socket without a port is open"))
         self.docker("service", "rm", "rival")
 
+    def notes(self) -> None:
+        """A manager that has missed the news of a node's new port lists that node soon, and then gossip rests."""
+
+        def listed(service: str) -> bool:
+            found = zone.ask(self.lab, self.manager.address, f"{service}.{zone.NAME}", "A")
+            return found == {self.manager.address, self.worker.address}
+
+        def rests() -> bool:
+            counts = []
+            for pause in (11, 0):
+                metrics = self.manager.fetch("127.0.0.1", 9353, "/metrics").splitlines()
+                counts.append([line for line in metrics if line.startswith("waggle_gossip_exchanges_total")])
+                time.sleep(pause)
+            return counts[0] == counts[1] != []
+
+        # Probes are shorter than a note, or go on over TCP.
+        rule = f"ip daddr {self.manager.address} udp dport 7946 udp length > 130 drop"
+        nft = ["nsenter", f"--net={self.outside}", "nft"]
+        run(*nft, f"table bridge notes {{ chain forward {{ type filter hook forward priority 0; {rule}; }}; }}")
+        create_teller(self.manager, "news", "-p=8098:7", ON_MANAGER)
+        first_space(self.manager, "news")
+        time.sleep(4)
+        run(*nft, "delete table bridge notes")
+        until(25, lambda: listed("news"), pause=0.5)
+        until(30, rests)
+        self.docker("service", "rm", "news")
+
     def addresses(self) -> None:
         """A network says in time that it fills up, and the tasks of a lost node do not count as running."""
 
@@ -219,11 +247,12 @@ class Flows:
         until(150, lambda: not talker.is_alive())
 
 
-CHECKS = ["restart", "silence", "datagrams", "routing", "firewall", "programs", "occupied", "addresses"]
+CHECKS = ["restart", "silence", "datagrams", "routing", "firewall", "programs", "occupied", "notes", "addresses"]
 
 if __name__ == "__main__":
     if len(sys.argv) < 2 or not set(sys.argv[2:]) <= set(CHECKS):
         sys.exit(__doc__)
+    os.environ["WAGGLE_DNS_EXTERNAL_ZONE"] = zone.NAME
     with laboratory(os.environ.get("EARLIER", sys.argv[1]), 2) as machines:
         flows = Flows(machines, os.path.abspath(sys.argv[1]))
         for check in sys.argv[2:] or CHECKS:
