@@ -162,6 +162,27 @@ final class ShortfallTests {
         #expect(listed.map(\.cause) == ["web: 2 tasks do not run: \(error)"])
     }
 
+    @Test(
+        "one failure is no problem, whenever it comes",
+        arguments: ["app:1", "app:slow-30", "app:slow-100"],
+        [1, 28, 40, 56, 59, 61]
+    )
+    func singleFailure(image: String, age: Int) throws {
+        let id = try create(image: image) {
+            $0.mode = .replicated(replicas: 1)
+            $0.task.restart = RestartPolicy()
+        }
+        var running: SwarmTask? { cluster.state.tasks(of: id).first { $0.observed == .running } }
+        for _ in 0..<110 where running == nil { try cluster.pass(seconds: 1) }
+        try expectNone(for: age)
+        let task = try #require(running)
+        try cluster.apply(
+            .report(task.id, task.node ?? .none, TaskStatus(state: .failed, error: "exit 137"))
+        )
+        try expectNone(for: 170)
+        #expect(running != nil)
+    }
+
     @Test("a task that hangs has an unknown cause")
     func unknown() throws {
         _ = try create(image: "app:stuck")

@@ -4,8 +4,14 @@ extension ServiceStatus {
     private static let steady = Duration.seconds(5)
 
     /// Since when the slot has had no task that ran for long; the history may have lost the beginning.
+    ///
+    /// One failure is no loop, so it counts from its time, and not from its task's creation.
     func shortSince(_ slot: Slot) -> Timestamp {
         var first: Shared<SwarmTask>?
+        var failures = 0
+        var onlyFailure: Timestamp? {
+            failures == 1 && first?.value.hasRun == true ? first?.value.times.last?.time : nil
+        }
         for task in slot.place.tasks.reversed() {
             let isProven = rule.time(running: task) >= RestartRule.provenAfter
             let hasFailed =
@@ -13,12 +19,14 @@ extension ServiceStatus {
                 && (task.value.hasEndedByItself || !task.value.hasRun)
             if hasFailed || first == nil && task.value.isStanding {
                 first = task
+                if hasFailed { failures += 1 }
                 continue
             }
             let end =
                 task.value.isLive ? task.value.desiredAt : task.value.times.last?.time ?? .zero
-            return max(first?.value.meta.createdAt ?? .zero, end)
+            return max(onlyFailure ?? first?.value.meta.createdAt ?? .zero, end)
         }
+        if let onlyFailure, first?.value.restarts == 0 { return onlyFailure }
         return first.map(rule.firstAttempt) ?? slot.since
     }
 
