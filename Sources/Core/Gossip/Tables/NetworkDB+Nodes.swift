@@ -1,9 +1,7 @@
 import Base
 
-/// Nodes and their attachments to networks.
+/// Which nodes are present, and which run of each.
 extension NetworkDB {
-    // MARK: Membership
-
     mutating func receive(_ event: MembershipEvent, _ alive: Alive?, at now: Moment) {
         switch event {
         case .joined(let node):
@@ -223,23 +221,8 @@ extension NetworkDB {
         countMembers(sum, isAdded: presence == .active, at: now)
     }
 
-    /// Puts a node's note into the member digest, since nothing else shows that one was missed.
-    private mutating func countNote(of node: NodeName, _ alive: Alive?, at now: Moment) {
-        guard let alive, let old = node == own ? ownNoteHash : nodes[node]?.noteHash else { return }
-        let new = Self.hash(of: node, note: codec.note(alive.meta))
-        if node == own { ownNoteHash = new } else { nodes[node]?.noteHash = new }
-        guard new != old, node == own || nodes[node]?.presence == .active else { return }
-        countMembers(new &- old, isAdded: true, at: now)
-        scheduleAck(at: now)
-    }
-
-    mutating func countMembers(_ hash: UInt64, isAdded: Bool, at now: Moment) {
-        membersRoot = isAdded ? membersRoot &+ hash : membersRoot &- hash
-        membersChangedAt = now
-    }
-
     /// Adds a node if it is unknown; false if there are too many.
-    private mutating func remember(
+    mutating func remember(
         _ node: NodeName,
         _ presence: TableNode.Presence,
         at now: Moment
@@ -253,14 +236,6 @@ extension NetworkDB {
         names.append(node)
         return true
     }
-
-    /// The networks to which a node is attached, ascending.
-    private func attachments(of node: NodeName) -> [NetworkID] {
-        guard let node = nodes[node] else { return [] }
-        return node.attachments.filter { !$0.value.isLeaving }.keys.sorted()
-    }
-
-    // MARK: Node and network events
 
     /// Returns whether to pass the event on.
     mutating func receive(_ event: NodeEvent, at now: Moment) -> Bool {
@@ -276,184 +251,6 @@ extension NetworkDB {
             takeLeave(of: event.node, at: now)
             return true
         }
-    }
-
-    /// Returns whether to pass the event on.
-    mutating func receive(_ event: NetworkEvent, at now: Moment) -> Bool {
-        guard event.node != own, let kind = event.kind else { return false }
-        guard Self.isName(event.network), !event.node.isEmpty,
-            event.node.bytes.count <= NodeName.bytesMax
-        else {
-            counts.refusedEntry += 1
-            return false
-        }
-        let known = nodes[event.node]
-        if let attached = known?.attachments[event.network] {
-            guard attached.time < event.time else { return false }
-        } else if kind == .leave {
-            return false
-        }
-        switch known?.presence {
-        case .left: return false
-        case nil:
-            // An attachment may arrive before membership reports the node.
-            guard rules.extensions.contains(.prerequisites), remember(event.node, .unknown, at: now)
-            else { return false }
-        case .unknown, .active, .failed, .superseded, .restarting: break
-        }
-        return note(event, kind, at: now)
-    }
-
-    /// Returns whether the event is kept; only then is it passed on.
-    private mutating func note(
-        _ event: NetworkEvent,
-        _ kind: NetworkEvent.Kind,
-        at now: Moment
-    ) -> Bool {
-        let (node, network) = (event.node, event.network)
-        let isActive = nodes[node]?.presence == .active
-        let before = nodes[node]?.attachments[network]
-        if before == nil {
-            guard attachmentCount < rules.attachmentsMax else {
-                counts.refusedBound += 1
-                return false
-            }
-            attachmentCount += 1
-        }
-        nodes[node]?.attachments[network] = TableNode.Attached(
-            time: event.time,
-            isLeaving: kind == .leave,
-            since: now
-        )
-        if isActive {
-            if let before, !before.isLeaving {
-                countMembers(Self.hash(of: node, network), isAdded: false, at: now)
-            }
-            if kind == .join {
-                countMembers(Self.hash(of: node, network), isAdded: true, at: now)
-            }
-            scheduleAck(at: now)
-        }
-        switch kind {
-        case .join:
-            if isActive, before?.isLeaving ?? true { addParticipant(node, network, at: now) }
-            replayParked(of: node, in: network, at: now)
-        case .leave:
-            removeParticipant(node, network, at: now)
-            erase(node, from: network, at: now)
-            detached.append((now.advanced(milliseconds: rules.detachedKept), node, network))
-        }
-        return true
-    }
-
-    private mutating func addParticipant(_ node: NodeName, _ network: NetworkID, at now: Moment) {
-        guard networks[network]?.isLeaving == false else { return }
-        networks[network]?.participants.append(node)
-        if isLegacy(node) { networks[network]?.legacyCount += 1 }
-        catchUp(node, to: network, at: now)
-    }
-
-    private mutating func removeParticipant(_ node: NodeName, _ network: NetworkID, at now: Moment)
-    {
-        guard let place = networks[network]?.participants.firstIndex(of: node) else { return }
-        networks[network]?.participants.remove(at: place)
-        if isLegacy(node) { networks[network]?.legacyCount -= 1 }
-    }
-
-    func isLegacy(_ node: NodeName) -> Bool {
-        !(nodes[node]?.capabilities.contains(.immediateRelay) ?? false)
-    }
-
-    private mutating func countLegacy(in network: NetworkID) {
-        guard let participants = networks[network]?.participants else { return }
-        let legacyCount = participants.count { isLegacy($0) }
-        networks[network]?.legacyCount = legacyCount
-    }
-
-    /// Collects the active nodes on a network that this node joins.
-    mutating func gatherParticipants(of network: NetworkID) {
-        let attached = active.filter { nodes[$0]?.isAttached(to: network) ?? false }
-        networks[network]?.participants = attached
-        countLegacy(in: network)
-    }
-
-    // MARK: Push/pull state
-
-    /// This node's part of a push/pull.
-    ///
-    /// When a node joins, both sides renew the times of their own attachments: nodes that recorded
-    /// their end accept only a later time. `isBrief`: only this node's attachments.
-    package mutating func state(isJoin: Bool, isBrief: Bool = false) -> [UInt8] {
-        if isJoin {
-            let time = networkClock.tick()
-            for id in order where networks[id]?.isLeaving == false { networks[id]?.time = time }
-        }
-        var attachments: [Attachment] = []
-        for id in order {
-            guard let network = networks[id] else { continue }
-            attachments.append(Attachment(own, id, at: network.time, isLeaving: network.isLeaving))
-        }
-        for name in names where !isBrief {
-            guard let node = nodes[name], node.presence != .left else { continue }
-            for id in node.attachments.keys.sorted() {
-                guard let attached = node.attachments[id] else { continue }
-                attachments.append(
-                    Attachment(name, id, at: attached.time, isLeaving: attached.isLeaving)
-                )
-            }
-        }
-        return codec.state(
-            TableState(time: networkClock.time, node: own, attachments: attachments)
-        )
-    }
-
-    mutating func merge(_ state: TableState, at now: Moment) {
-        guard witnessNetworks(state.time) else { return }
-        _ = receive(NodeEvent(.join, state.node, at: state.time), at: now)
-        for attachment in state.attachments where witnessNetworks(attachment.time) {
-            let event = NetworkEvent(
-                attachment.isLeaving ? .leave : .join,
-                attachment.node,
-                attachment.network,
-                at: attachment.time
-            )
-            _ = receive(event, at: now)
-            correct(attachment, at: now)
-        }
-        let isAwaited = firstState == .awaited
-        firstState = .merged
-        if isAwaited { askWhereAlone(at: now) }
-    }
-
-    /// Corrects an outdated attachment of this node that another node reports.
-    private mutating func correct(_ attachment: Attachment, at now: Moment) {
-        guard attachment.node == own, rules.extensions.contains(.authority) else { return }
-        let network = networks[attachment.network]
-        let isOn = network.map { !$0.isLeaving } ?? false
-        let isReported = !attachment.isLeaving
-        guard isOn != isReported, attachment.time >= network?.time ?? LamportTime(0) else { return }
-        counts.corrected += 1
-        let time = networkClock.tick()
-        networks[attachment.network]?.time = time
-        broadcastToAll(
-            .network(NetworkEvent(isOn ? .join : .leave, own, attachment.network, at: time)),
-            at: now
-        )
-    }
-
-    // MARK: Forgetting
-
-    /// Forgets ended attachments, once no node can still have entries from them.
-    mutating func forgetAttachments(at now: Moment) {
-        let over = detached.prefix { $0.until <= now }
-        for (_, node, network) in over {
-            guard let attached = nodes[node]?.attachments[network], attached.isLeaving,
-                now.milliseconds(since: attached.since) >= rules.detachedKept
-            else { continue }
-            nodes[node]?.attachments[network] = nil
-            attachmentCount -= 1
-        }
-        detached.removeFirst(over.count)
     }
 
     /// Forgets nodes that have been absent for long.
@@ -475,28 +272,5 @@ extension NetworkDB {
             nodes[name] = nil
         }
         names.removeAll { nodes[$0] == nil }
-    }
-
-    // MARK: Hashes
-
-    static func hash(of node: NodeName) -> UInt64 {
-        let hash = SipHash(key: 0x6d65_6d62, 0x6572_73)
-        return hash.value(node.bytes, 0..<node.bytes.count, and: 0)
-    }
-
-    static func hash(of node: NodeName, _ network: NetworkID) -> UInt64 {
-        let hash = SipHash(key: 0x6174_7461, 0x6368_6564)
-        return hash.value(network.bytes, 0..<network.bytes.count, and: Self.hash(of: node))
-    }
-
-    /// Zero without a note, as in releases whose digest has no notes.
-    static func hash(of node: NodeName, note: [UInt8]) -> UInt64 {
-        let hash = SipHash(key: 0x6e6f_7465, 0x73)
-        return note.isEmpty ? 0 : hash.value(note, 0..<note.count, and: Self.hash(of: node))
-    }
-
-    static func isName(_ network: NetworkID) -> Bool {
-        !network.bytes.isEmpty && network.bytes.count <= NetworkID.bytesMax
-            && !network.bytes.contains(UInt8(ascii: "/"))
     }
 }
