@@ -43,11 +43,19 @@ class Fault:
         """Whether its cause has been there at some time from then until now."""
         return self.ended >= since
 
-    def last(self, problem: str = "") -> None:
-        """Waits; `problem` is what the node has to say meanwhile, as a regular expression."""
+    def last(self, problem: str = "", renew: Callable[[], None] = lambda: None) -> None:
+        """Waits; `problem` is what the node has to say meanwhile, as a regular expression.
+
+        `renew` plants a fault again that may have ended by itself.
+        """
+
+        def is_listed() -> None:
+            renew()
+            self.check_listed(problem)
+
         time.sleep(self.seconds)
         if problem and self.seconds >= LASTING:
-            until(15, lambda: self.check_listed(problem), pause=1)
+            until(15, is_listed, pause=1)
 
     def check_listed(self, problem: str) -> None:
         """The status, `docker info` and the metrics all show the problem."""
@@ -203,10 +211,15 @@ def restart_task(fault: Fault) -> None:
 def full_disk(fault: Fault) -> None:
     """The state directory's disk is full."""
     filler = fault.machine.state / "filler"
-    with contextlib.suppress(OSError), open(filler, "wb", buffering=0) as file:
-        while True:
-            file.write(bytes(1 << 20))
-    fault.last("disk")
+
+    def fill() -> None:
+        with contextlib.suppress(OSError), open(filler, "ab", buffering=0) as file:
+            while True:
+                file.write(bytes(1 << 20))
+
+    fill()
+    # A manager that is demoted removes its log, which frees space.
+    fault.last("disk", renew=fill)
     filler.unlink()
 
 
