@@ -15,7 +15,7 @@ struct LedCluster: ~Copyable {
     private(set) var proposed: [Command] = []
     /// Sees each state that a reader could see while the leader works.
     var afterEntry: (ClusterState, Timestamp) -> Void = { _, _ in }
-    private var leader: Leader
+    private(set) var leader: Leader
     private var seen: Version
     private var seed: UInt64 = 1
     private var nextBeat = Moment.zero

@@ -66,6 +66,32 @@ struct NodeTests {
         #expect(cluster.state.allNodes.map(\.status.state) == [.down, .ready])
     }
 
+    @Test(
+        "a long period calls no node down, and a short one after it counts at once",
+        arguments: [Duration.seconds(3_600), .nanoseconds(Int64.max)]
+    )
+    func changedPeriod(long: Duration) throws {
+        var cluster = try LedCluster(nodes: ["a", "b"])
+        func set(_ period: Duration) throws {
+            let current = try #require(cluster.state.cluster?.value)
+            var spec = current.spec
+            spec.heartbeatPeriod = period
+            try cluster.apply(.updateCluster(current.id, current.meta.version, spec))
+        }
+        try cluster.pause(milliseconds: 3_000)
+        try set(long)
+        try cluster.run(for: .seconds(60))
+        #expect(cluster.leader.nextWork != nil)
+        #expect(cluster.state.allNodes.map(\.status.state) == [.ready, .ready])
+        try set(.seconds(5))
+        try cluster.run(for: .seconds(6))
+        cluster.agents.away = [a]
+        try cluster.pause(milliseconds: 30_000)
+        #expect(cluster.state.allNodes.map(\.status.state) == [.ready, .ready])
+        try cluster.run(for: .seconds(16))
+        #expect(cluster.state.allNodes.map(\.status.state) == [.down, .ready])
+    }
+
     @Test("a leader never calls its own node down")
     func own() throws {
         var cluster = try LedCluster(nodes: ["a", "b"])

@@ -52,7 +52,10 @@ struct NodeWatch: Sendable {
     private(set) var nextPulse: Moment
 
     /// When the next limit may end.
-    var nextLook: Moment { Moment(nanoseconds: earliest.nanoseconds + missed) }
+    var nextLook: Moment {
+        let (sum, overflow) = earliest.nanoseconds.addingReportingOverflow(missed)
+        return overflow ? .distantFuture : Moment(nanoseconds: sum)
+    }
 
     /// Whether a node's status must be updated at once.
     var hasNews: Bool { !arrivals.isEmpty || !departures.isEmpty }
@@ -66,17 +69,20 @@ struct NodeWatch: Sendable {
 
     /// The leader runs; call it before anything else that happens at `moment`.
     mutating func run(at moment: Moment, in state: ClusterState) {
-        if nextPulse <= moment {
-            missed += moment.nanoseconds - nextPulse.nanoseconds
-            nextPulse = moment.advanced(by: Self.period(state) / 5)
-        }
+        let isDue = nextPulse <= moment
+        if isDue { missed += moment.nanoseconds - nextPulse.nanoseconds }
+        // A period that has become shorter counts at once.
+        let pulse = moment.advanced(by: Self.period(state) / 5)
+        if isDue || pulse < nextPulse { nextPulse = pulse }
         now = max(now, Moment(nanoseconds: moment.nanoseconds - min(missed, moment.nanoseconds)))
     }
 
     /// `address`: the address that the node registered from; nil for a heartbeat.
     mutating func receive(_ id: NodeID, address: String?, in state: ClusterState) {
         guard let node = state.find(id)?.value else { return }
-        limits[id] = Limit(down: now.advanced(by: Self.grace(state)))
+        let down = now.advanced(by: Self.grace(state))
+        limits[id] = Limit(down: down)
+        earliest = min(earliest, down)
         departures.remove(id)
         let isKnown =
             node.status.state == .ready && address ?? node.status.address == node.status.address
