@@ -108,6 +108,28 @@ struct CommandTests {
         #expect(story == ["cancel", "startRemoval"])
     }
 
+    @Test("a former manager lists only that its log cannot be removed, and only until it is")
+    func formerManager() {
+        var engine = NodeLifecycle(runsTasks: false, seed: 1, at: .zero)
+        engine.phase = .worker(Self.member(.worker))
+        func end(_ step: NodeStep, _ fault: NodeFault?) -> String? {
+            engine.steps.running = step
+            engine.handle(
+                .ended(
+                    engine.steps.count,
+                    fault.map { .failure($0) } ?? .success(.done),
+                    hasLog: fault != nil
+                ),
+                at: .zero
+            )
+            return engine.problem?.cause
+        }
+        // This step has begun before the demotion.
+        #expect(end(.lockFiles, NodeFault(.unavailable, "no leader")) == nil)
+        #expect(end(.removeLog(keepsCopy: false), NodeFault(.failed, "read-only")) == "read-only")
+        #expect(end(.removeLog(keepsCopy: false), nil) == nil)
+    }
+
     @Test("an empty manager keeps its place in the log that addresses it, so it needs no quorum")
     func invitation() {
         let (old, new) = (

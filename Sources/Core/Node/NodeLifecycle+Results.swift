@@ -101,6 +101,7 @@ extension NodeLifecycle {
             node?.noteListing(at: now)
             if started.identity != member.identity { put(.renew(member)) }
         case (.worker, .stopManager, _): log(.info, "this node is a worker now")
+        case (.worker, .removeLog, _): problem = nil
 
         case (.leaving(_, let departure), .apply, _) where departure.stage == .demoting:
             enter(.awaitingDemotion, at: now)
@@ -141,7 +142,8 @@ extension NodeLifecycle {
             let text = "this manager's files do not need the swarm's unlock key yet; trying again"
             retry(fault.kind == .unavailable ? nil : text, fault, at: now)
         case (.manager, _): retry("this node is not a manager yet", fault, at: now)
-        case (.worker, _): retry("cannot remove the log of this former manager", fault, at: now)
+        case (.worker, .removeLog):
+            retry("cannot remove the log of this former manager", fault, at: now)
 
         case (.leaving(_, let departure), .apply) where departure.stage == .demoting:
             enter(.releasing, at: now)
