@@ -105,7 +105,7 @@ func withLinkedNodes(
 /// A program in a container that sends back what it gets on port 7, by TCP and UDP.
 enum Echo {
     private static let server = """
-        import select, socket
+        import contextlib, select, socket
         datagrams = socket.socket(type=socket.SOCK_DGRAM)
         streams = socket.socket()
         streams.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
@@ -117,7 +117,9 @@ enum Echo {
                 if one is datagrams:
                     one.sendto(*one.recvfrom(65536))
                 else:
-                    with one.accept()[0] as stream: stream.sendall(stream.recv(65536))
+                    with one.accept()[0] as stream, contextlib.suppress(OSError):
+                        stream.settimeout(5)
+                        while part := stream.recv(65536): stream.sendall(part)
         """
     /// Prints the length of the answer, or the reason why there is none.
     ///
@@ -131,7 +133,7 @@ enum Echo {
         try:
             one.connect((sys.argv[2], 7))
             one.sendall(bytes(int(sys.argv[3])))
-            print(len(one.recv(65536)))
+            print(len(one.makefile("rb", 65536).read(int(sys.argv[3]))))
         except OSError as error:
             print(error.strerror or error)
         """

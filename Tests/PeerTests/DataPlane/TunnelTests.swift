@@ -80,7 +80,7 @@ struct TunnelTests {
                         "10.0.0.11",
                         bytes: bytes
                     )
-                    #expect(Int(answer).map { $0 >= 1422 } == true, "\(kind): \(answer)")
+                    #expect(answer == "\(bytes)", "\(kind)")
                 }
             }
             // The router has cut them, although the containers asked for whole packets.
