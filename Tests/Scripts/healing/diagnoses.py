@@ -4,7 +4,7 @@ import re
 import time
 from typing import Any
 
-from faults import Fault
+from faults import VICTIMS, Fault
 from machines import Failure, Machine
 
 CLOSING = {"partition", "one_way"}
@@ -35,6 +35,11 @@ def is_planted(finding: dict[str, str], faults: list[Fault], since: float) -> bo
     if re.search("gets no packets|cannot connect to", finding["problem"]):
         return any(fault.action.__name__ in CLOSING and fault.was_active(since) for fault in faults)
     aftermath = AFTERMATH_SECONDS + (PROOF_SECONDS if finding["check"] == "service" else 0)
+    if ending := re.match(r"(\S+): 1 task keeps ending", finding["problem"]):
+        hit = [name for moment, name in VICTIMS if moment >= since - aftermath and name.startswith(f"{ending[1]}.")]
+        # One kill does not explain it, but two of the same replica do.
+        if len(set(hit)) < len(hit):
+            return True
     return any(
         fault.action.__name__ in CAUSES.get(finding["check"], ())
         and fault.was_active(since - aftermath)

@@ -12,6 +12,9 @@ from machines import DISTANCE, Failure, Lab, Machine, run, until
 
 # A fault that lasts this long has to be on the node's list of problems.
 LASTING = 15
+TASK_NAME = "com.docker.swarm.task.name"
+# When a task was killed or restarted, and its replica, such as `web.1`.
+VICTIMS: list[tuple[float, str]] = []
 
 
 class Fault:
@@ -195,16 +198,26 @@ def delete_link(fault: Fault) -> None:
         fault.machine.ip("link", "delete", fault.dice.choice(sorted(links)), check=False)
 
 
+def choose_victim(fault: Fault) -> str | None:
+    """The container of one of the machine's tasks, whose replica is added to `VICTIMS`."""
+    running = fault.machine.get("/containers/json", of_engine=True)
+    tasks = sorted((item["Id"], item["Labels"][TASK_NAME]) for item in running if TASK_NAME in item["Labels"])
+    if not tasks:
+        return None
+    container, name = fault.dice.choice(tasks)
+    VICTIMS.append((time.monotonic(), name.rpartition(".")[0]))
+    return str(container)
+
+
 def kill_task(fault: Fault) -> None:
     """The container of a task is killed."""
-    if tasks := fault.machine.tasks():
-        fault.machine.kill(fault.dice.choice(sorted(tasks.values())))
+    if container := choose_victim(fault):
+        fault.machine.kill(container)
 
 
 def restart_task(fault: Fault) -> None:
     """The container of a task is restarted at the engine."""
-    if tasks := fault.machine.tasks():
-        container = fault.dice.choice(sorted(tasks.values()))
+    if container := choose_victim(fault):
         run("docker", "-H", f"unix://{fault.machine.engine_socket}", "restart", "-t", "0", container, check=False)
 
 
