@@ -154,6 +154,14 @@ final class NodeGroup {
         return leader
     }
 
+    /// The paths of the files in the group's folder that this process has open.
+    var openFiles: [String] {
+        let files = FileManager.default
+        return ((try? files.contentsOfDirectory(atPath: "/proc/self/fd")) ?? [])
+            .compactMap { try? files.destinationOfSymbolicLink(atPath: "/proc/self/fd/\($0)") }
+            .filter { $0.hasPrefix(folder) }
+    }
+
     /// Waits until the condition holds.
     func wait(until holds: () -> Bool) -> Bool { Patience.block(until: holds) }
 

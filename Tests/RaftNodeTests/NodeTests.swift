@@ -67,22 +67,40 @@ struct NodeTests {
             #expect(group.wait { back.status.counts.snapshotsReceived >= 1 })
             let states = [try group.read(at: back).get(), try group.read(at: leader).get()]
             #expect(states[0] == states[1])
-            let isClosed = group.wait {
-                let files = FileManager.default
-                let open = (try? files.contentsOfDirectory(atPath: "/proc/self/fd")) ?? []
-                return !open.contains { number in
-                    let path = try? files.destinationOfSymbolicLink(
-                        atPath: "/proc/self/fd/\(number)"
-                    )
-                    return path?.hasPrefix(folder) == true && path?.contains(".snap") == true
-                }
-            }
-            #expect(isClosed)
+            #expect(group.wait { !group.openFiles.contains { $0.contains(".snap") } })
             // The snapshot is also on its disk.
             group.stop(away)
             let again = try group.start(away)
             #expect(group.wait { again.status.applied >= applied })
             group.stopAll()
+        }
+    }
+
+    @Test("a manager that stops while it receives a snapshot keeps no file open")
+    func stopsWhileReceiving() throws {
+        try NodeGroup.withFolder { folder in
+            let group = try NodeGroup(3, in: folder) { settings in
+                settings.snapshotEntries = 20
+                settings.entriesKept = 1
+                settings.rules.keptBytesMax = 0
+                // A million round trips: the snapshot does not arrive during the test.
+                settings.rules.snapshotChunkBytes = 1
+            }
+            let leader = try #require(group.leader())
+            let away = try #require(group.ids.first { $0 != leader.status.leader })
+            group.stop(away)
+            let value = String(repeating: "x", count: 50_000)
+            for number in 0..<50 { _ = try group.put("k\(number)", value, at: leader).get() }
+            #expect(group.wait { leader.status.counts.snapshotsTaken >= 2 })
+            try group.start(away)
+            let own = "\(folder)/\(away.raw)/"
+            #expect(
+                group.wait {
+                    group.openFiles.contains { $0.hasPrefix(own) && $0.hasSuffix(".snap.tmp") }
+                }
+            )
+            group.stopAll()
+            #expect(group.openFiles == [])
         }
     }
 

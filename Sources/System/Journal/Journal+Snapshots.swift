@@ -13,6 +13,7 @@ extension Journal where Disk: ~Copyable {
         do throws(SystemError) {
             try writer.create(on: disk)
         } catch { throw failing(error) }
+        unfinished.insert(writer.file)
         try flush(&writer)
         return writer
     }
@@ -45,7 +46,10 @@ extension Journal where Disk: ~Copyable {
             do throws(SystemError) {
                 try writer.settle(on: disk)
             } catch { throw abandoning(writer, error) }
-            try touch { (journal) throws(SystemError) in try writer.giveName(on: journal.disk) }
+            try touch { (journal) throws(SystemError) in
+                journal.unfinished.remove(writer.file)
+                try writer.giveName(on: journal.disk)
+            }
         }
         try append(
             JournalBatch(hardState: hardState, mark: writer.mark, replacesLog: replacesLog)
@@ -54,7 +58,7 @@ extension Journal where Disk: ~Copyable {
 
     /// Deletes an unfinished snapshot.
     package mutating func abandon(_ writer: consuming SnapshotWriter) throws(JournalError) {
-        disk.close(writer.file)
+        closeFile(of: writer)
         let path = writer.file.path
         try touch { (journal) throws(SystemError) in try journal.disk.remove(path) }
     }
@@ -64,9 +68,13 @@ extension Journal where Disk: ~Copyable {
         try giveUpReserve()
     }
 
+    private mutating func closeFile(of writer: SnapshotWriter) {
+        if let file = unfinished.remove(writer.file) { disk.close(file) }
+    }
+
     private mutating func flush(_ writer: inout SnapshotWriter) throws(JournalError) {
         if isPoisoned {
-            disk.close(writer.file)
+            closeFile(of: writer)
             throw .poisoned
         }
         while true {
@@ -85,7 +93,7 @@ extension Journal where Disk: ~Copyable {
         _ writer: SnapshotWriter,
         _ error: SystemError
     ) -> JournalError {
-        disk.close(writer.file)
+        closeFile(of: writer)
         // A file that cannot be removed now is removed when the journal is opened again.
         try? disk.remove(writer.file.path)
         return failing(error)

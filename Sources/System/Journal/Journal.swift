@@ -56,6 +56,8 @@ package struct Journal<Disk: JournalDisk & ~Copyable>: ~Copyable {
     var watermarkFile: DiskFile
     /// A hard state with a new commit index, to be written with the next batch.
     var waiting: JournalHardState?
+    /// The files of snapshots that are begun and not ended; they are closed with the journal.
+    var unfinished: Set<DiskFile> = []
 
     var segments: [SegmentName]
     var spares: [UInt64]
@@ -127,6 +129,7 @@ package struct Journal<Disk: JournalDisk & ~Copyable>: ~Copyable {
     deinit {
         if let current { disk.close(current.file) }
         if let preparing { disk.close(preparing.file) }
+        for file in unfinished { disk.close(file) }
         disk.close(watermarkFile)
     }
 }
