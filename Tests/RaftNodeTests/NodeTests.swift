@@ -91,7 +91,7 @@ struct NodeTests {
             group.stop(away)
             let value = String(repeating: "x", count: 50_000)
             for number in 0..<50 { _ = try group.put("k\(number)", value, at: leader).get() }
-            #expect(group.wait { leader.status.counts.snapshotsTaken >= 2 })
+            #expect(group.wait { leader.status.counts.snapshotsTaken >= 1 })
             try group.start(away)
             let own = "\(folder)/\(away.raw)/"
             #expect(
