@@ -135,6 +135,19 @@ final class NodeGroup {
 
     func stopAll() { for id in nodes.keys.sorted() { stop(id) } }
 
+    /// Stops a follower, writes to at most 300 keys, and waits for the leader's snapshots.
+    ///
+    /// Returns the stopped follower.
+    func stopFollower(of leader: Node, writes: Int, bytes: Int, snapshots: Int = 1) throws -> RaftID
+    {
+        let away = try #require(ids.first { $0 != leader.status.leader })
+        stop(away)
+        let value = String(repeating: "x", count: bytes)
+        for number in 0..<writes { _ = try put("k\(number % 300)", value, at: leader).get() }
+        #expect(wait { leader.status.counts.snapshotsTaken >= snapshots })
+        return away
+    }
+
     /// Waits for a leader that all running nodes follow, and returns it.
     func leader() -> Node? {
         var leader: Node?

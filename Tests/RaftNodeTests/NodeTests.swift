@@ -56,11 +56,7 @@ struct NodeTests {
                 settings.rules.snapshotChunkBytes = 4096
             }
             let leader = try #require(group.leader())
-            let away = try #require(group.ids.first { $0 != leader.status.leader })
-            group.stop(away)
-            let value = String(repeating: "x", count: 200)
-            for number in 0..<500 { _ = try group.put("k\(number % 300)", value, at: leader).get() }
-            #expect(group.wait { leader.status.counts.snapshotsTaken >= 3 })
+            let away = try group.stopFollower(of: leader, writes: 500, bytes: 200, snapshots: 3)
             let back = try group.start(away)
             let applied = leader.status.applied
             #expect(group.wait { back.status.applied >= applied })
@@ -87,11 +83,7 @@ struct NodeTests {
                 settings.rules.snapshotChunkBytes = 1
             }
             let leader = try #require(group.leader())
-            let away = try #require(group.ids.first { $0 != leader.status.leader })
-            group.stop(away)
-            let value = String(repeating: "x", count: 50_000)
-            for number in 0..<50 { _ = try group.put("k\(number)", value, at: leader).get() }
-            #expect(group.wait { leader.status.counts.snapshotsTaken >= 1 })
+            let away = try group.stopFollower(of: leader, writes: 50, bytes: 50_000)
             try group.start(away)
             let own = "\(folder)/\(away.raw)/"
             #expect(

@@ -63,11 +63,7 @@ struct SecureTests {
         }
         try withGroup(configure: configure) { group, _ in
             let leader = try #require(group.leader())
-            let away = try #require(group.ids.first { $0 != leader.status.leader })
-            group.stop(away)
-            let value = String(repeating: "x", count: 100_000)
-            for number in 0..<120 { _ = try group.put("k\(number)", value, at: leader).get() }
-            #expect(group.wait { leader.status.counts.snapshotsTaken >= 1 })
+            let away = try group.stopFollower(of: leader, writes: 120, bytes: 100_000)
             let back = try group.start(away)
             #expect(group.wait { back.status.applied == leader.status.applied })
             #expect(group.wait { back.status.counts.snapshotsReceived >= 1 })
