@@ -51,6 +51,8 @@ boot() {
     # Hardening and self-tests that only cost time here.
     tuning='mitigations=off norandmaps init_on_alloc=0 cryptomgr.notests'
     # The kernel must not use cmpxchg16b: it has crashed right after that instruction under QEMU 7.2.
+    # Without room for a second processor, QEMU makes atomic instructions plain ones. They are then no memory barriers,
+    # and a guest can miss an interrupt of its disk for good.
     for n; do
         kind=${kinds[n]:-plain} kernel=$image disk=disk.raw emulator=(x86_64 -cpu Westmere) more=()
         local words="console=ttyS0 clearcpuid=cx16"
@@ -59,10 +61,10 @@ boot() {
         [ "$kind" = apparmor ] || words+=" systemd.mask=apparmor.service"
         [ ! -e "$image/$kind" ] || kernel=$image/$kind more=(-drive "file=$image/$kind/modules.raw,if=virtio,format=raw,readonly=on")
         [ -e "$work/node$n.qcow2" ] || qemu-img create -q -f qcow2 -F raw -b "$image/$disk" "$work/node$n.qcow2"
-        client "$root/.build-tools/bin/qemu-system-${emulator[0]}" "${emulator[@]:1}" -accel tcg -smp 1 -m 2048 -nodefaults -display none \
-            -daemonize -pidfile "$work/node$n.pid" -serial "file:$work/node$n.log" \
+        client "$root/.build-tools/bin/qemu-system-${emulator[0]}" "${emulator[@]:1}" -accel tcg -smp 1,maxcpus=2 -m 2048 \
+            -nodefaults -display none -daemonize -pidfile "$work/node$n.pid" -serial "file:$work/node$n.log" \
             -kernel "$kernel/vmlinuz" -initrd "$kernel/initrd.img" \
-            -append "root=/dev/vda rw quiet $tuning $words net.ifnames=0 systemd.hostname=node$n$masks" \
+            -append "root=/dev/vda rw quiet $tuning $words nr_cpus=1 net.ifnames=0 systemd.hostname=node$n$masks" \
             -drive "file=$work/node$n.qcow2,if=virtio" "${more[@]}" -device virtio-rng-pci \
             -virtfs "local,path=$work/share,mount_tag=share,security_model=none,readonly=on" \
             -netdev "tap,id=lan,ifname=tap$n,script=no,downscript=no" \
