@@ -74,6 +74,8 @@ class Swarm:
 
     def replace(self, service: str) -> None:
         """Replaces its tasks one by one."""
+        # The end of an update gives the service a new version, which would make the next one out of sequence.
+        until(300, lambda: self.manager.get(f"/services/{service}").get("UpdateStatus", {}).get("State") != "updating")
         old = spaces(self.manager, service).keys()
         self.manager.docker("service", "update", "-d", "--no-resolve-image", "--force", service)
         until(300, lambda: len(spaces(self.manager, service).keys() - old) == len(old), pause=0.5)
