@@ -11,8 +11,6 @@ cp compose.yaml "$work/shop"
 cd "$work/shop" || exit
 echo TOKEN=open-sesame > .env
 printf 'FROM box:1\nCOPY compose.yaml /built\n' > Dockerfile
-# Compose refuses conda-forge's buildx, which does not know its own version.
-export DOCKER_BUILDKIT=${BUILDKIT:-0}
 
 publish() {
     echo "$1" > "$work/db/version"

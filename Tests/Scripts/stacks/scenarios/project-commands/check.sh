@@ -2,7 +2,7 @@
 # Compose 2 and the current one read a deployed project, and `waggle project` and `waggle deploy` change it.
 # shellcheck disable=SC2016 # Containers and eval expand their variables.
 declare root work
-export KEY=sesame DOCKER_BUILDKIT=0
+export KEY=sesame
 
 told() { "$@" 2>&1 < /dev/null | tee "$work/said"; }
 said() { check "it says '$1'" prints "$1" cat "$work/said"; }

@@ -13,8 +13,7 @@ ln -s "$waggle" "$work/bin/waggle"
 mount --bind "$work/passwd" /etc/passwd
 ssh-keygen -q -t ed25519 -N '' -f "$home/.ssh/id_ed25519"
 echo "192.0.2.1 $(dropbearkey -t ed25519 -f "$work/host-key" 2>&1 | grep ^ssh-)" > "$home/.ssh/known_hosts"
-# Compose refuses conda-forge's buildx, which does not know its own version.
-variables="DOCKER_BUILDKIT=0 PATH=$work/bin:$PATH DOCKER_CONFIG=$work WAGGLE_SOCKET=$work/1/waggle.sock"
+variables="PATH=$work/bin:$PATH DOCKER_CONFIG=$work WAGGLE_SOCKET=$work/1/waggle.sock"
 echo "command=\"export $variables; eval \$SSH_ORIGINAL_COMMAND\" $(< "$home/.ssh/id_ed25519.pub")" > "$home/.ssh/authorized_keys"
 nsenter --net=/run/netns/node1 dropbear -F -s -r "$work/host-key" -p 192.0.2.1:22 &
 helpers+=($!)
