@@ -36,7 +36,7 @@ KILLS ?= 2000
 # The daemons of a gossip cluster on one machine.
 DAEMONS ?= 50
 
-# The commit whose managers an upgrade begins with; by default each supported release in turn.
+# The commit whose managers an upgrade begins with; by default the previous release.
 FROM ?=
 
 # The scenarios of `make test-stacks` and `make test-machine`; all by default.
@@ -52,7 +52,7 @@ CELLS ?= 24
 # intermediate code refuses. What comes of it runs.
 WITHOUT_VERIFIER := -Xswiftc -Xfrontend -Xswiftc -disable-llvm-verify
 
-.PHONY: help run demo deb dist test test-all check-release pending test-peers test-release test-machine test-image test-stacks test-upgrade test-churn steady bench soak cluster-soak managers-soak scale ring simulate mutations fuzz asan tsan format lint build dependencies install clean
+.PHONY: help run demo deb dist test test-all search-release check-release pending test-peers test-release test-machine test-image test-stacks test-upgrade test-churn steady bench soak cluster-soak managers-soak scale ring simulator simulate mutations fuzz asan tsan format lint build dependencies clean
 
 ##@ Build and run
 
@@ -83,9 +83,6 @@ demo: dependencies ## show the docker command driving a swarm with real containe
 dependencies: ## install the Debian packages that building needs (apt, as root)
 	@.ci/install
 
-# The earlier name; `make deb` builds the package that installs Waggle.
-install: dependencies
-
 clean: ## remove everything that was built
 	rm -rf .build .build-*
 
@@ -100,10 +97,13 @@ test: dependencies ## build and run the quick tests; SUITE=Overlay builds and ru
 test-all: dependencies ## the quick tests, the simulators and the suites with sockets, with all seeds
 	@.ci/tests all
 
-check-release: dependencies ## what a release needs beyond .ci/run and the guests; it goes on where it has stopped; as root
-	@.ci/tests proof
+search-release: dependencies ## the checks that find most faults, to run until they are clean: churn, all seeds, distance; as root
+	@.ci/tests search
 
-pending: ## list the checks of check-release and test-machine that have not passed on these sources
+check-release: dependencies ## what a release needs beyond .ci/run, the guests last; it goes on where it has stopped; as root
+	@.ci/tests proof && .ci/tests machine
+
+pending: ## list the checks of check-release that have not passed on these sources
 	@.ci/tests pending
 
 test-peers: dependencies ## tests with real processes, and with serf, memberlist, dockerd, podman and other resolvers
@@ -170,8 +170,11 @@ scale: build ## serve SANDBOXES in as many namespaces from one daemon; report wh
 ring: build ## start DAEMONS nodes as one gossip cluster in a namespace; report what they cost idle
 	@/usr/bin/python3 fixtures/node/ring.py "$(RELEASE)" $(DAEMONS) 60
 
-simulate: build ## compare gossip protocols in virtual time; PART=gossip or tables, CELLS=432
-	@WAGGLE_BIN="$(RELEASE)" CELLS=$(CELLS) PART=$(PART) .ci/simulate
+simulator: dependencies ## build the program waggle-simulate, and print its path
+	@.ci/build release --product waggle-simulate >&2 && echo "$(PRODUCTS)/waggle-simulate"
+
+simulate: simulator ## compare gossip protocols in virtual time; PART=gossip or tables, CELLS=432
+	@SIMULATOR="$(PRODUCTS)/waggle-simulate" CELLS=$(CELLS) PART=$(PART) .ci/simulate
 
 ##@ Style
 

@@ -168,12 +168,12 @@ let package = Package(
 
         // Wire: bytes <-> values.
         wire("DNSWire", ["Base"]),
-        wire("GossipWire", ["Base", "Gossip"]),
+        wire("GossipWire", ["Base", "Gossip", "JSONWire"]),
         wire("JournalWire", ["Base"]),
         wire("RaftWire", ["Base", "Raft"]),
         wire("ClusterWire", ["Base", "Raft", "SwarmCore"]),
         wire("JSONWire", ["Base"]),
-        wire("SwarmKitWire", ["JSONWire"]),
+        wire("SwarmKitWire", ["Base", "JSONWire"]),
         wire("ComposeWire", ["Base", "JSONWire", "SwarmCore"]),
         wire("DockerWire", ["Base", "JSONWire", "Node", "Overlay", "SwarmCore"]),
 
@@ -252,6 +252,7 @@ let package = Package(
         ),
 
         // Run: the only place where shells meet.
+        run("Terminal", ["Base", "JSONWire", "LinuxSystem", arguments]),
         run("Configuration", ["Base", "HTTPAPI", "JSONWire", "Names", "SwarmCore"]),
         run(
             "Transfers",
@@ -301,7 +302,7 @@ let package = Package(
             name: "waggle",
             dependencies: [
                 "Base", "DNSWire", "LinuxSystem", "LDNS", "HTTPAPI", "JSONWire", "Daemon", "Names",
-                "Simulation", "Journal", "JournalWire", "OpenSSL", "RaftNode", "Configuration",
+                "Terminal", "Journal", "JournalWire", "OpenSSL", "RaftNode", "Configuration",
                 "HTTPClient", "NodeStore", "ClusterPort", "DataPlane", "DockerWire", "Manager",
                 "Raft", "ComposeWire",
                 "Node", "Sodium", "SwarmCore", "SwarmKitWire", "Transfers", "Waiting", arguments,
@@ -314,18 +315,24 @@ let package = Package(
             swiftSettings: house,
             plugins: ["CommitStamp"]
         ),
+
+        // Testing: what only tests need.
         .target(
             name: "Simulation",
             dependencies: [
                 "Base", "ClusterWire", "Gossip", "GossipWire", "Journal", "JournalWire",
                 "LinuxSystem", "Raft", "RaftNode", "SwarmCore", containers, deque,
             ],
-            path: "Sources/Run/Simulation",
+            path: "Sources/Testing/Simulation",
             exclude: ["README.md"],
             swiftSettings: house + computing
         ),
-
-        // Testing: what only tests need.
+        .executableTarget(
+            name: "waggle-simulate",
+            dependencies: ["Base", "LinuxSystem", "Simulation", "Terminal", arguments],
+            path: "Sources/Testing/waggle-simulate",
+            swiftSettings: house
+        ),
         testing("Seeds", []),
         testing("Boundaries", ["Base", "HTTPClient", "JSONWire"]),
         testing("InProcess", ["Base", "LinuxSystem", deque]),
@@ -385,7 +392,7 @@ package.targets += [
     tests("GossipWire", .unit, ["Base", "Gossip", "GossipWire"]),
     tests("House", .unit, []),
     tests("JSONWire", .unit, ["JSONWire"]),
-    tests("JournalWire", .unit, ["JournalWire"]),
+    tests("JournalWire", .unit, ["Base", "JournalWire"]),
     tests("Names", .unit, ["Base", "Gossip", "GossipWire", "Names"]),
     tests(
         "NodeCore",
@@ -403,7 +410,14 @@ package.targets += [
         .unit,
         ["Base", "DockerWire", "JSONWire", "ModelSwarm", "Raft", "SwarmCore"]
     ),
-    tests("Node", .quick, ["Boundaries", "HTTPAPI", "Harness", "JSONWire", "waggle"]),
+    tests(
+        "Node",
+        .quick,
+        [
+            "Base", "Boundaries", "DockerWire", "HTTPAPI", "Harness", "JSONWire", "Manager",
+            "Node", "NodeRuntime", "NodeStore", "Raft", "RaftNode", "SwarmCore", "waggle",
+        ]
+    ),
     tests(
         "Routes",
         .quick,
@@ -492,8 +506,8 @@ package.targets += [
         .full,
         [
             "Base", "HTTPAPI", "HTTPClient", "JSONWire", "Journal", "JournalWire", "KeyValue",
-            "LinuxSystem", "Names", "Node", "Raft", "RaftNode", "Sodium", "SwarmKitWire", "waggle",
-            nioCore, nioPosix,
+            "LinuxSystem", "Names", "Node", "Raft", "RaftNode", "Sodium", "SwarmKitWire", "Terminal",
+            "waggle", nioCore, nioPosix,
         ]
     ),
     tests(

@@ -74,7 +74,7 @@ struct PodmanTests {
         }
     }
 
-    @Test("a pause container ends with its task, and is removed after the task's container")
+    @Test("a pause container ends with its task, which is replaced")
     func pause() async throws {
         var running = SwarmTask.web()
         running.status.state = .running
@@ -83,25 +83,20 @@ struct PodmanTests {
             state.podman = "4.3.1"
             var labels: JSONValue = [ContainerLabel.node: "node1", ContainerLabel.task: "task1"]
             var body: JSONValue = ["Labels": labels]
-            labels[PauseContainer.label] = ""
+            labels["waggle.network-container"] = ""
             let pause = state.create("waggle-net-task1", ["Labels": labels])
             body["HostConfig"] = ["NetworkMode": .string("container:\(pause)")]
             for id in [pause, state.create("web.1.task1", body)] { state.start(id) }
         }) { engine in
             let managers = FakeManagers()
             managers.add([task])
-            try await managers.run(engine: engine.socketPath) { agent in
-                try await engine.wait { _ in
-                    managers.calls(task.id) == ["wire", "serve", "announce"]
+            try await managers.run(engine: engine.socketPath) { _ in
+                try await engine.wait { state in
+                    ["waggle-net-task1", "web.1.task1"].allSatisfy {
+                        state.find($0)?.isRunning == false
+                    }
                 }
-                engine.with { $0.write("hello", to: "web.1.task1") }
-                var log = try await agent.log(of: task, LogOptions())
-                #expect(try await log.next()?.first?.text == Array("hello\n".utf8))
-                managers.want(task.id, .shutdown)
-                try await engine.wait { $0.find("waggle-net-task1")?.isRunning == false }
-                #expect(engine.with { $0.containers.count } == 2)
-                managers.delete(task.id)
-                try await engine.wait { $0.containers.isEmpty }
+                try await engine.wait { _ in managers.count(.failed) == 1 }
             }
         }
     }

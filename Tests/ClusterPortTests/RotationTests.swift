@@ -24,6 +24,7 @@ struct RotationTests {
                 let manager = try swarm.renewManager()
                 // It has the old token, and is away until the rotation is over.
                 let during = try await swarm.join(oldToken)
+                swarm.describeNodes()
                 #expect(!swarm.state.isRootRotated)
                 let until = Timestamp(nanoseconds: .max)
                 swarm.apply([.removeNode(missing.node, isForced: true, blacklistUntil: until)])
@@ -60,6 +61,7 @@ struct RotationTests {
                 try root.beginRotation(to: [], key: [], at: Clock.unixSeconds())
             }
             _ = try swarm.renewManager()
+            swarm.describeNodes()
             swarm.endRotationsAtOnce()
             try await LinkedNode.run(joined.identity, [swarm.address]) { node in
                 try await node.wait("the new root") { notes in
@@ -92,5 +94,12 @@ extension PortSwarm {
         apply([.setCertificate(new.node, record)])
         try port.replace(PortIdentity(new))
         return PortIdentity(new)
+    }
+}
+
+extension PortSwarm {
+    /// A rotation waits for a node that has never described itself.
+    fileprivate func describeNodes() {
+        apply(state.allNodes.map { .describeNode($0.id, NodeDescription()) })
     }
 }

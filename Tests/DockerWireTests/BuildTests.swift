@@ -27,8 +27,7 @@ struct BuildTests {
     }
 
     private func deployed(_ body: JSONValue? = nil) throws -> ModelSwarm {
-        var swarm = try ModelSwarm.current()
-        try swarm.raiseRules()
+        var swarm = try testSwarm(nodes: ["a", "b", "c"])
         swarm.node.image = .local(try testBuild("1"))
         #expect(
             try swarm.deploy(body ?? web).contains("using the local build 111111111111 of myapp")
@@ -92,7 +91,7 @@ struct BuildTests {
 
     @Test("a service from before the upgrade switches at its next deploy, not when it is scaled")
     func existing() throws {
-        var swarm = try ModelSwarm.current()
+        var swarm = try testSwarm(nodes: ["a", "b", "c"])
         try swarm.deploy(web)
         swarm.node.image = .local(try testBuild("1"))
         try edit(&swarm, isUpdate: false) { $0["Mode"]?["Replicated"]?["Replicas"] = 3 }
@@ -136,7 +135,7 @@ struct BuildTests {
 
     @Test("the label decides against a digest and against the manager's image")
     func labels() throws {
-        var swarm = try ModelSwarm.current()
+        var swarm = try testSwarm(nodes: ["a", "b", "c"])
         func body(_ policy: String?) -> JSONValue {
             let labels = policy.map { [JSONMember("Labels", ["waggle.image": .string($0)])] } ?? []
             return serviceBody(
@@ -158,7 +157,7 @@ struct BuildTests {
 
     @Test("an older node gets no task, and one of another architecture only with its own image")
     func placement() throws {
-        var swarm = try ModelSwarm.current()
+        var swarm = try testSwarm(nodes: ["a", "b", "c"])
         try swarm.describe("b") { $0.level = .labels }
         try swarm.describe("c") { $0.platform?.architecture = "aarch64" }
         swarm.node.image = .local(try testBuild("1"))
@@ -175,19 +174,6 @@ struct BuildTests {
         try swarm.describe("c") { $0.ownImages = ["myapp:latest"] }
         try swarm.run(seconds: 5)
         #expect(swarm.live("web").count { $0.observed == .running } == 2)
-    }
-
-    @Test("while a manager is older, images are pulled as before")
-    func olderManager() throws {
-        var swarm = try ModelSwarm.current()
-        try swarm.describe("b") { $0.level = .labels }
-        let node = try #require(swarm.state.node(swarm.id("b")))
-        var spec = node.spec
-        spec.desiredRole = .manager
-        _ = try swarm.propose([.updateNode(node.id, node.meta.version, spec)])
-        swarm.node.image = .local(try testBuild("1"))
-        #expect(try swarm.deploy(web).contains("upgrade Waggle on b first"))
-        #expect(swarm.state.service(named: "web")?.spec.task.container?.build == nil)
     }
 
     @Test("a task gives up its host port only once its node has the new build")
@@ -250,7 +236,7 @@ struct BuildTests {
         arguments: [ManagerImage.Origin.missing, .silent, .registry, .traced, .unknown]
     )
     func registryDown(origin: ManagerImage.Origin) throws {
-        var swarm = try ModelSwarm.current()
+        var swarm = try testSwarm(nodes: ["a", "b", "c"])
         try swarm.deploy(
             serviceBody(
                 "web",
@@ -324,7 +310,7 @@ struct BuildTests {
 
     @Test("a build runs on each node that runs one of its architectures")
     func architectures() throws {
-        var swarm = try ModelSwarm.current()
+        var swarm = try testSwarm(nodes: ["a", "b", "c"])
         try swarm.describe("a") { $0.architectures = ["amd64", "386"] }
         try swarm.describe("b") { $0.platform?.architecture = "aarch64" }
         swarm.node.image = ManagerImage(

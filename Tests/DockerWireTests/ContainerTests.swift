@@ -50,25 +50,11 @@ struct ContainerTests {
         }
     }
 
-    @Test("a container of an earlier version is taken over with its network, names and ports")
-    func migration() throws {
-        let label =
-            #"{"network":"shop","address":"10.0.1.9","aliases":["store"],"servers":[],"#
-            + #""ports":["8080:80/tcp"],"sysctls":[]}"#
-        let namespace = ContainerNamespace([
-            "Id": "p", "Labels": [PauseContainer.standaloneLabel: .string(label)],
-        ])
-        let id = try #require(TaskID("t1"))
-        let record = try #require(namespace.migrated("c", id: id))
-        let request = AttachmentRequest(
-            task: id,
-            container: "c",
-            network: "shop",
-            address: "10.0.1.9"
+    /// No release has a use for that key.
+    private static func withoutPause(_ bytes: [UInt8]) -> [UInt8] {
+        Array(
+            String(decoding: bytes, as: UTF8.self).replacing(/\s*"pause": ?[^,]*,/, with: "").utf8
         )
-        #expect(record.task.requests == [request] && record.connections[0].aliases == ["store"])
-        let ports = try PortBinding.all(in: namespace.settings, exposed: [])
-        #expect(ports.count == 1 && ports[0].isMet(by: NodePort(.tcp, 8080), to: 80))
     }
 
     @Test("containers.json of the first format is read whole, and a damaged one not at all")
@@ -80,7 +66,7 @@ struct ContainerTests {
         #expect(
             all.first?.setup.published[NodePort(.udp, 5353, at: IPv4Address(127, 0, 0, 1))] == 53
         )
-        #expect(StandaloneContainer.storedBytes(of: all) == bytes)
+        #expect(StandaloneContainer.storedBytes(of: all) == Self.withoutPause(bytes))
         #expect(StandaloneContainer.all(storedBytes: bytes.dropLast(9)) == nil)
     }
 
@@ -97,7 +83,7 @@ struct ContainerTests {
                 KernelSetting("ipv4/conf/eth0/log_martians", "1")
             ]
         )
-        #expect(StandaloneContainer.storedBytes(of: all) == bytes)
+        #expect(StandaloneContainer.storedBytes(of: all) == Self.withoutPause(bytes))
     }
 
     @Test("a mount of the socket is replaced, and shown as the user wrote it")
@@ -111,7 +97,7 @@ struct ContainerTests {
         )
         #expect(SocketMounts.sources(in: body) == ["/w.sock", "/srv", "/w.sock"])
         let inspected: JSONValue = ["HostConfig": body["HostConfig"] ?? .null, "Config": body]
-        let shown = LocalContainers().describe(inspected: inspected, pause: nil)
+        let shown = LocalContainers().describe(inspected: inspected)
         #expect(shown["HostConfig"] == host && shown["Config"]?["Labels"] == [:])
     }
 }

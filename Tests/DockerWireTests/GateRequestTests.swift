@@ -35,7 +35,7 @@ struct GateRequestTests {
             "State": ["Status": "created"], "Config": body, "HostConfig": host,
             "Mounts": .array(targets.map { ["Destination": .string($0)] }),
         ]
-        return LocalContainers().describe(inspected: container, pause: nil)
+        return LocalContainers().describe(inspected: container)
     }
 
     @Test("a task gets it as its init program, and its files instead of the engine's network")

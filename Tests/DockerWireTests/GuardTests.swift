@@ -13,8 +13,7 @@ struct GuardTests {
         arguments: ["ReplicatedJob", "GlobalJob"]
     )
     func jobs(mode: String) throws {
-        var swarm = try ModelSwarm.current(["a"])
-        try swarm.raiseRules()
+        var swarm = try testSwarm(nodes: ["a"])
         let job = serviceBody("job", image: "bb:job", mode: .object([JSONMember(mode, [:])]))
         var nightly = job
         (nightly["Name"], nightly["Labels"]) = ("nightly", ["waggle.schedule": "0 0 29 2 *"])

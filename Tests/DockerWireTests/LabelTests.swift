@@ -109,16 +109,6 @@ struct LabelTests {
         )
     }
 
-    @Test("a port is not limited while a node is older")
-    func older() throws {
-        var swarm = try testSwarm()
-        #expect(
-            try create("web", ["waggle.publish.8080": "127.0.0.1"], in: &swarm).contains(
-                "upgrade Waggle on node-b"
-            )
-        )
-    }
-
     @Test("a cycle is refused, with the names of the stack")
     func cycle() throws {
         var swarm = try testSwarm()

@@ -138,6 +138,8 @@ struct ListTests {
                 .compactMap { $0["Name"]?.stringValue }.sorted()
         }
         #expect(try names(&swarm) == ["bridge", "free", "ingress", "used"])
+        let older = "/networks/prune?filters=%7B%22until%22:%5B%221.5h%22%5D%7D"
+        #expect(try swarm.send("POST", older).json == ["NetworksDeleted": ["local"]])
         let pruned = try swarm.send("POST", "/networks/prune")
         #expect(pruned.json == ["NetworksDeleted": ["free", "local"]])
         #expect(try names(&swarm) == ["bridge", "ingress", "used"])

@@ -7,11 +7,10 @@ import Testing
 
 @Suite("The rules that managers derive from a project's services")
 struct ProjectRuleTests {
-    /// The nodes are too old to be asked for their volumes.
+    /// The nodes are too old to check volumes' marks, which no test here writes.
     private func swarm() throws -> ModelSwarm {
-        var swarm = try ModelSwarm.current()
+        var swarm = try testSwarm(nodes: ["a", "b", "c"])
         for name in ["a", "b", "c"] { try swarm.describe(name) { $0.level = .images } }
-        try swarm.raiseRules()
         return swarm
     }
 
@@ -258,19 +257,13 @@ struct ProjectRuleTests {
         }
     }
 
-    @Test("a stopped service is no problem, and a manager that is too old says so")
+    @Test("a stopped service is no problem")
     func stopped() throws {
         var swarm = try swarm()
         try swarm.deploy(body("db", in: swarm, volume: "data"))
         try swarm.run(seconds: 4)
         var request = ProjectRequest(.stop, project: "shop")
         request.phase = .stop
-        var older = swarm.state
-        older.rulesVersion = .projects
-        let refused = ProjectControl(request, in: older, on: .none, at: .zero)
-        #expect(
-            refused.commands == [] && refused.status.obstacles.first?.contains("too old") == true
-        )
         _ = try swarm.propose(
             ProjectControl(request, in: swarm.state, on: .none, at: .zero).commands
         )
@@ -400,12 +393,6 @@ struct ProjectRuleTests {
 
         var takeOver = TakeOver()
         (takeOver.stack, takeOver.oldNode, takeOver.services) = ("shop", "\(old)", ["shop_restore"])
-        var older = swarm.state
-        older.rulesVersion = .stops
-        #expect(
-            (takeOver.repetition(besides: [], in: older) == nil)
-                == (mode == "ReplicatedJob" && end == .complete)
-        )
         _ = try swarm.propose(
             [takeOver.change(to: new, id: 1), VolumeChange(.finish, id: 1)].map {
                 .changeVolumes($0)

@@ -31,6 +31,12 @@ struct RecordingTests {
             nodes: ["node-a", "node-b", "node-c", "node-c"],
             start: Timestamp(nanoseconds: 1_795_422_474_000_000_000)
         )
+        // The recorded engines have no plugins.
+        for node in swarm.state.allNodes {
+            var description = try #require(node.description)
+            description.engine = nil
+            _ = try swarm.propose([.describeNode(node.id, description)])
+        }
         try swarm.run(seconds: 1)
         // Only what the swarm adds to an engine's own members is compared.
         swarm.engine = { $0.path == ["info"] ? .json([:]) : ModelSwarm.emptyEngine($0) }

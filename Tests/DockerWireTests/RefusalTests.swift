@@ -52,20 +52,6 @@ struct RefusalTests {
         )
     }
 
-    @Test("an encrypted network is refused while another manager is older")
-    func olderManager() throws {
-        var swarm = try testSwarm()
-        let body: JSONValue = ["Name": "a", "Driver": "overlay", "Options": ["encrypted": ""]]
-        let own = swarm.node.id
-        swarm.node.id = NodeID("other")
-        let message = try swarm.send("POST", "/networks/create", body).json?["message"]
-        #expect(
-            message?.stringValue?.hasSuffix("upgrade Waggle on the manager node-a first") == true
-        )
-        swarm.node.id = own
-        #expect(try swarm.send("POST", "/networks/create", body).status == 201)
-    }
-
     @Test(
         "a node that is no manager says why",
         arguments: [

@@ -248,8 +248,8 @@ struct SerfTalkTests {
                 SerfKeyAnswer(
                     isSuccess: true,
                     message: [],
-                    keys: [Array("CQkJCQkJCQkJCQkJCQkJCQ==".utf8), Array("AQI=".utf8)],
-                    primaryKey: Array("CQkJCQkJCQkJCQkJCQkJCQ==".utf8)
+                    keys: [key, [1, 2]],
+                    primaryKey: key
                 )
             ),
             (

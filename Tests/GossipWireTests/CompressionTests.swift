@@ -132,7 +132,7 @@ struct ChecksumTests {
     @Test("The standard's check value of CRC-32 matches")
     func known() {
         let digits = Array("123456789".utf8)
-        #expect(Checksum.of(digits.span) == 0xcbf4_3926)
+        #expect(CRC32.of(digits.span, .ieee) == 0xcbf4_3926)
     }
 
     @Test("Checksums of all lengths up to 100 bytes match the bitwise reference")
@@ -140,7 +140,7 @@ struct ChecksumTests {
         let bytes = (0..<100).map { UInt8(truncatingIfNeeded: $0 * 151 + 77) }
         for count in 0...bytes.count {
             let part = Array(bytes.prefix(count))
-            #expect(Checksum.of(part.span) == Self.plain(part), "\(count) bytes")
+            #expect(CRC32.of(part.span, .ieee) == Self.plain(part), "\(count) bytes")
         }
     }
 }

@@ -59,11 +59,20 @@ struct ImportTests {
         #expect(found.count == 1)
     }
 
+    @Test("the executable imports nothing that only tests need")
+    func testing() {
+        let tree = [
+            "Sources/Testing/Simulation/A.swift": "import Base",
+            "Sources/Run/waggle/A.swift": "import Simulation",
+        ]
+        #expect(ImportCheck.violations(in: tree).map(\.path) == ["Sources/Run/waggle/A.swift"])
+    }
+
     @Test(
         "a permitted import is not reported",
         arguments: [
             ("Core/Names", "package import Base"), ("Core/Gossip", "import OrderedCollections"),
-            ("Wire/DockerWire", "import FoundationEssentials"),
+            ("Wire/JSONWire", "import FoundationEssentials"),
             ("Wire/ClusterWire", "import SwiftProtobuf"), ("System/LDNS", "package import CLDNS"),
             ("Shell/NameServer", "import Names"), ("Core/Names", "// import Foundation"),
             ("Core/Names", #"let a = "import Foundation""#), ("Run/Daemon", "import Foundation"),

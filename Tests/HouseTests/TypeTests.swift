@@ -11,7 +11,7 @@ struct TypeTests {
         ],
         "a list of settings, each read by itself": [
             "Configuration",
-            "CompactRules", "GossipSettings", "MembershipRules", "RaftNodeSettings", "RaftRules",
+            "GossipSettings", "MembershipRules", "RaftNodeSettings", "RaftRules",
             "Serf.Rules", "NetworkDB.Rules", "Work.Rules",
         ],
         "the fields of a message, object or command that others define": [
@@ -19,7 +19,7 @@ struct TypeTests {
             "MachineState", "SandboxCommand.Add", "SwarmTask",
         ],
         "what an engine knows of one peer, network, question or connection": [
-            "AttachedNetwork", "CompactNode", "Forwarder.Exchange", "PeerProgress", "RaftHost",
+            "AttachedNetwork", "Forwarder.Exchange", "PeerProgress", "RaftHost",
             "StreamConnection",
         ],
         "one engine: its rules read and change the same state at every step": [
@@ -27,7 +27,7 @@ struct TypeTests {
             "NetworkDB",
         ],
         "a simulated world, which holds everything that its checks compare": [
-            "ClusterWorld", "CompactWorld", "GossipWorld", "RaftCluster", "SwarmWorld",
+            "ClusterWorld", "GossipWorld", "RaftCluster", "SwarmWorld",
             "EngineState", "TableWorld", "WorkWorld",
         ],
     ]

@@ -7,7 +7,7 @@ struct WaitingTests {
     private static let calls = ["sleep(", "Task.yield(", ".wait(milliseconds:", "scheduleRepeated"]
     /// The pure rooms, and what is not in the daemon; all other folders count, also new ones.
     private static let others = [
-        "Core/", "Wire/", "Benchmarks/", "Testing/", "Run/waggle/", "Run/Simulation/",
+        "Core/", "Wire/", "Benchmarks/", "Testing/", "Run/waggle/",
     ]
     /// How many pauses a file may have, and why.
     private static let exceptions: [String: (count: Int, why: String)] = [

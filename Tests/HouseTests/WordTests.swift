@@ -28,7 +28,9 @@ struct WordTests {
             ["Core", "Wire", "Run/Daemon", "Run/Routes"].contains {
                 path.hasPrefix("Sources/\($0)/")
             }
-                && !path.contains("/Legacy/")
+                && !["Health/TaskCondition.swift", "Health/Sentences.swift"].contains(
+                    where: path.hasSuffix
+                )
                 && readings.contains { text.firstRange(of: $0) != nil }
         }
         #expect(files.keys.sorted() == [], "add a case to TaskCondition")

@@ -213,7 +213,7 @@ struct ObjectReaderTests {
         }
     }
 
-    @Test("a byte order mark and UTF-16 are accepted")
+    @Test("a file may have a byte-order mark, also of UTF-16, and a request may not")
     func savedElsewhere() throws {
         let text = "{\r\n\t\"käse\": [1, \"🧀\"]\r\n}"
         let expected = try JSONValue(parsing: text)
@@ -222,8 +222,14 @@ struct ObjectReaderTests {
         let big = units.flatMap { [UInt8($0 >> 8), UInt8(truncatingIfNeeded: $0)] }
         let variants = [
             [0xef, 0xbb, 0xbf] + Array(text.utf8), [0xff, 0xfe] + little, [0xfe, 0xff] + big,
-            little, big,
         ]
-        for bytes in variants { #expect(try JSONValue(parsing: bytes) == expected) }
+        for bytes in variants {
+            #expect(try JSONValue(file: bytes) == expected)
+            #expect(throws: JSONError.self) { try JSONValue(parsing: bytes) }
+        }
+        for bytes in [little, big] {
+            let error = #expect(throws: JSONError.self) { try JSONValue(file: bytes) }
+            #expect(error?.description.hasSuffix("save it as UTF-8") == true)
+        }
     }
 }

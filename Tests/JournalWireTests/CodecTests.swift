@@ -1,3 +1,4 @@
+import Base
 import JournalWire
 import Testing
 
@@ -9,20 +10,20 @@ struct CodecTests {
     func checksum() {
         // RFC 3720, appendix B.4.
         let zeros = [UInt8](repeating: 0, count: 32)
-        #expect(CRC32C.of(zeros.span) == 0x8a91_36aa)
-        #expect(CRC32C.of([UInt8](repeating: 0xff, count: 32).span) == 0x62a8_ab43)
-        #expect(CRC32C.of([UInt8](0..<32).span) == 0x46dd_794e)
-        #expect(CRC32C.of(Array("123456789".utf8).span) == 0xe306_9283)
+        #expect(CRC32.of(zeros.span) == 0x8a91_36aa)
+        #expect(CRC32.of([UInt8](repeating: 0xff, count: 32).span) == 0x62a8_ab43)
+        #expect(CRC32.of([UInt8](0..<32).span) == 0x46dd_794e)
+        #expect(CRC32.of(Array("123456789".utf8).span) == 0xe306_9283)
         let bytes = (0..<200).map { UInt8(truncatingIfNeeded: $0 &* 37) }
         for cut in 0...200 {
-            var sum = CRC32C()
+            var sum = CRC32()
             sum.add(bytes.span.extracting(0..<cut))
             sum.add(bytes.span.extracting(cut..<200))
-            #expect(sum.value == CRC32C.of(bytes.span))
+            #expect(sum.value == CRC32.of(bytes.span))
         }
-        var sum = CRC32C()
+        var sum = CRC32()
         sum.add(0x0807_0605_0403_0201)
-        #expect(sum.value == CRC32C.of([UInt8](1...8).span))
+        #expect(sum.value == CRC32.of([UInt8](1...8).span))
     }
 
     @Test("file names are parsed and printed, and others are refused")
@@ -70,7 +71,7 @@ struct CodecTests {
     func version() {
         var bytes = NodeFile.encoded(Self.identity)
         bytes[8] = 9
-        let sum = CRC32C.of(bytes.span.extracting(0..<52))
+        let sum = CRC32.of(bytes.span.extracting(0..<52))
         for place in 0..<4 { bytes[52 + place] = UInt8(truncatingIfNeeded: sum >> (8 * place)) }
         #expect(throws: FileFault.version(9)) { try NodeFile.identity(bytes.span) }
     }

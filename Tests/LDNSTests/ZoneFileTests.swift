@@ -207,7 +207,7 @@ struct ZoneFileTests {
             Self.clean.replacing("\n", with: "\r\n"), Self.clean.replacing("\n", with: "\r"),
             Self.clean.replacing(" ", with: "\t").replacing("a\tb", with: "a b"),
             Self.clean.replacing("\n", with: " \t\n"), Self.clean.replacing("\n", with: "\n\n"),
-            Self.clean.uppercased(), Self.clean.lowercased(), "\n\n" + Self.clean + "\u{1a}",
+            Self.clean.uppercased(), Self.clean.lowercased(), "\n\n" + Self.clean,
             Self.clean.replacing(" A", with: "\u{a0}A"), "\u{feff}" + Self.clean,
             "\u{feff}; one file\n\u{feff}" + Self.clean,
         ]
@@ -217,8 +217,12 @@ struct ZoneFileTests {
         let units = Array(Self.clean.utf16)
         let little = units.flatMap { [UInt8(truncatingIfNeeded: $0), UInt8($0 >> 8)] }
         let big = units.flatMap { [UInt8($0 >> 8), UInt8(truncatingIfNeeded: $0)] }
-        for bytes in [[0xff, 0xfe] + little, [0xfe, 0xff] + big, little, big] {
+        for bytes in [[0xff, 0xfe] + little, [0xfe, 0xff] + big] {
             #expect(try Self.lines(bytes) == expected)
+        }
+        for bytes in [little, big] {
+            let error = #expect(throws: ZoneTextError.self) { try Self.lines(bytes) }
+            #expect(error?.description.hasSuffix("save it as UTF-8") == true)
         }
     }
 

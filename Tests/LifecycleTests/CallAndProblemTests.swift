@@ -30,7 +30,7 @@ struct CallAndProblemTests {
         arguments: [
             (SwarmDefect.droppedEarlyCall, "fails without a fault", 2),
             (.endlessProblem, "outlasts its cause", 1),
-            (.problemsOnlyInHello, "is unknown to a manager", 1),
+            (.problemsOnlyInHello, "is unknown to a manager", 2),
         ]
     )
     func planted(defect: SwarmDefect, text: String, seed: Int) {

@@ -8,7 +8,7 @@ struct ClockTests {
     private func run(_ seed: UInt64, defect: SwarmDefect? = nil) -> SwarmWorld {
         var plan = SwarmPlan()
         (plan.seed, plan.managers, plan.hasWrongClocks, plan.defect) = (seed, 3, true, defect)
-        (plan.services, plan.isUpgrade) = (1, defect == .jumpingTime)
+        plan.services = 1
         let world = SwarmWorld(plan)
         world.runWithWrongClocks()
         return world
@@ -28,7 +28,7 @@ struct ClockTests {
     @Test(
         "seeds find the mistakes of earlier builds",
         arguments: [
-            (SwarmDefect.jumpingTime, "has passed faster", 1), (.noNegativeAge, "is not ready", 3),
+            (SwarmDefect.jumpingTime, "has passed faster", 2), (.noNegativeAge, "is not ready", 3),
         ]
     )
     func defects(_ defect: SwarmDefect, _ text: String, seed: Int) {

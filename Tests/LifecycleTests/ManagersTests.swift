@@ -139,18 +139,16 @@ struct ManagersTests {
         for seed: UInt64 in Seeds.of(1...3) {
             let world = world(seed, managers: 3, nodes: 5) {
                 $0.faultMilliseconds = 1 << 40
-                // Only older rules let keys age with the clocks.
-                $0.isUpgrade = true
             }
             world.begin()
             for count in 1...4 {
-                // For the next leader, the keys are old: calendars differ by up to a day anyway.
-                world.setCalendars(aheadBy: 37)
-                world.strike(.kill, try #require(world.leadingPlace), for: 2_000)
+                world.skip(hours: 37)
                 for _ in 0..<1_300 where world.figures["rotations"] != count {
                     world.advance(milliseconds: 50)
                 }
                 #expect(world.figures["rotations"] == count)
+                world.strike(.kill, try #require(world.leadingPlace), for: 2_000)
+                world.advance(milliseconds: 8_000)
             }
             world.recover()
             world.expectSound()
@@ -175,23 +173,35 @@ struct ManagersTests {
         }
     }
 
-    @Test("newer rules begin once the last manager has the build that knows them")
-    func upgrade() {
+    @Test(
+        "an outdated manager holds the swarm, an outdated worker only users, and containers run on"
+    )
+    func upgrade() throws {
         for seed: UInt64 in Seeds.of(1...3) {
             let world = world(seed, nodes: 4) {
                 $0.faultMilliseconds = 1 << 40
                 $0.isUpgrade = true
             }
             world.begin()
+            func running() -> [[TaskID]] { world.machines.map { $0.engine.running.sorted() } }
+            func held() -> [String]? { UpgradeHold(world.state, on: .none)?.nodes }
+            let before = running()
             // One goes back before the last has it.
             for (place, isNewest) in [(0, true), (1, true), (0, false), (2, true), (0, true)] {
                 #expect(!world.hasNewestRules)
                 world.install(isNewest: isNewest, on: place)
                 world.advance(milliseconds: 10_000)
             }
-            #expect(world.hasNewestRules)
+            #expect(world.hasNewestRules && running() == before && held() == ["node-4"])
+            let task = try #require(before[0].first.flatMap(world.state.task))
+            world.machines[0].engine.complete(task)
+            world.postEvents(of: 0)
+            world.advance(milliseconds: 60_000)
+            #expect(running().joined().count == before.joined().count && held() == ["node-4"])
+            #expect(!running()[0].contains(task.id) && Set(running()[3]).isSuperset(of: before[3]))
             world.recover()
             world.expectSound()
+            #expect(held() == nil)
         }
     }
 

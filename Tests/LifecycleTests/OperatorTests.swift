@@ -29,7 +29,7 @@ struct OperatorTests {
     @Test(
         "seeds find the mistakes of earlier builds",
         arguments: [
-            (SwarmDefect.staleIdentity, "has another state", 3),
+            (SwarmDefect.staleIdentity, "has another state", 1),
             (SwarmDefect.joinAfterLeave, "is a member all the same", 1),
         ]
     )

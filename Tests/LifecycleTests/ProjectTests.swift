@@ -64,8 +64,8 @@ struct ProjectTests {
     @Test(
         "seeds find a command that runs or deletes more than Compose",
         arguments: [
-            (SwarmDefect.unreadFile, "which Compose keeps", 12),
-            (.unnamedStart, "without being named", 3),
+            (SwarmDefect.unreadFile, "which Compose keeps", 4),
+            (.unnamedStart, "without being named", 2),
         ]
     )
     func plantedWithEdits(defect: SwarmDefect, text: String, seed: Int) {
@@ -101,6 +101,8 @@ struct ProjectTests {
             (SwarmDefect.uncomparedFolder, "without rows", 6),
             (.uncheckedScale, "second writer", 1), (.uncheckedStart, "second writer", 1),
             (.hopefulDeploy, "for done beside", 1), (.unorderedStart, "is released before", 1),
+            (.pausedInCompose, "the deploy and Compose disagree", 1),
+            (.pausedInDoctor, "the deploy and the doctor disagree", 1),
         ]
     )
     func planted(defect: SwarmDefect, text: String, seed: Int) {

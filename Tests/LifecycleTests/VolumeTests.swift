@@ -58,7 +58,7 @@ struct VolumeTests {
 
     @Test(
         "seeds find a planted mistake",
-        arguments: [(SwarmDefect.uncheckedStart, 1), (.uncheckedCopy, 8), (.unconfirmedSource, 5)]
+        arguments: [(SwarmDefect.uncheckedStart, 9), (.uncheckedCopy, 3), (.unconfirmedSource, 2)]
     )
     func planted(defect: SwarmDefect, seed: Int) {
         #expect(

@@ -8,6 +8,20 @@ import Testing
 
 @Suite("Single manager", .serialized, .ownThread)
 struct ManagerTests {
+    @Test("a new swarm has the newest rules, and only a later raise asks for a snapshot")
+    func raise() throws {
+        let commands = try Founding(.init(address: "192.0.2.1:2377"), at: 1_800_000_000).commands
+        var (new, old) = (ClusterMachine(), ClusterMachine())
+        _ = try new.apply(CommandBatch(commands, at: .zero).wireBytes, at: 1)
+        #expect(new.store.state.rulesVersion == .newest && !new.needsSnapshot)
+        var due: [Bool] = []
+        for (index, command) in zip(1..., commands) {
+            _ = try old.apply(CommandBatch([command], at: .zero).wireBytes, at: UInt64(index))
+            due.append(old.needsSnapshot)
+        }
+        #expect(due == commands.map { $0 == .raiseRules(.newest) })
+    }
+
     /// A command of kind 999, which no build knows.
     private static let unknown: [UInt8] = [0x08, 0xe7, 0x07]
 
@@ -20,13 +34,14 @@ struct ManagerTests {
             let node = try #require(NodeID("node"))
             var status = Node.Status()
             status.state = .ready
+            let founding = try Founding(.init(address: "192.0.2.1:2377"), at: 1_800_000_000)
+            #expect(try manager.run(founding.commands).refusals == [])
             let results = try manager.run([
-                .createCluster(NewCluster(id: try #require(ClusterID("swarm")))),
                 .createNode(node, NodeSpec(), Certificate(), .worker),
                 .createNode(node, NodeSpec(), Certificate(), .worker),
                 .setNodeStatus(node, status),
             ])
-            #expect(results.refusals.map(\.place) == [2])
+            #expect(results.refusals.map(\.place) == [1])
             #expect(results.refusals.first?.rejection.kind == .alreadyExists)
             #expect(try manager.state().node(node)?.meta.version == results.version)
             let service = try #require(ServiceID("web"))

@@ -82,7 +82,7 @@ struct ResolvConfRewriteTests {
         ]
     )
     func lines(original: String, parts: [String]) throws {
-        let text = try Self.rewrite(original).text
+        let text = try Self.rewrite(SavedText.text(Array(original.utf8))).text
         for part in parts { #expect(text.contains(part), "\(text)") }
         #expect(text.hasPrefix("nameserver 127.0.0.11\n"))
         #expect(text.components(separatedBy: "\nnameserver ").count == 1)
@@ -202,7 +202,8 @@ struct HostsFileTests {
     )
     func names(original: String?, hostname: String?, expected: String) throws {
         let address = try #require(IPAddress("10.0.1.5"))
-        let text = HostsFile.text(original, hostname: hostname, addresses: [address])
+        let saved = try original.map { try SavedText.text(Array($0.utf8)) }
+        let text = HostsFile.text(saved, hostname: hostname, addresses: [address])
         #expect(text == expected)
         #expect(HostsFile.text(text, hostname: hostname, addresses: [address]) == text)
     }

@@ -53,8 +53,8 @@ struct ResolvConfTests {
             ("", [], 0),
         ]
     )
-    func odd(text: String, servers: [String], warnings: Int) {
-        let conf = ResolvConf(text)
+    func odd(text: String, servers: [String], warnings: Int) throws {
+        let conf = ResolvConf(try SavedText.text(Array(text.utf8)))
         #expect(conf.nameServers.map(\.endpoint.address.description) == servers)
         #expect(conf.warnings.count == warnings)
     }

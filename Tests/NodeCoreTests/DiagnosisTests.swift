@@ -136,7 +136,6 @@ struct DiagnosisTests {
         }
         // RHEL 9 has what Waggle needs, whatever its version says.
         skips(nil) { $0.machine.kernel = "5.14.0-503.el9.x86_64" }
-        finds("cannot create VXLAN") { $0.machine.hasVXLAN = false }
         finds("ip does not run") { $0.machine.hasIPRoute = false }
         skips("slow to answer") { $0.machine.slowTools = ["nft"] }
         finds("nft does not run") { $0.machine.nftables = nil }

@@ -33,12 +33,11 @@ struct ProblemTests {
         #expect(tracker.report?.entries.map(\.kind) == [.port])
     }
 
-    @Test("earlier rules store a sentence, from which the fix is read again")
+    @Test("the fix is read from a sentence that earlier rules have stored")
     func earlierRules() throws {
         let list = ProblemList([Problem(.port, "in use", fix: "stop it", port: 80)])
-        #expect(list.stored(under: .volumes) == nil && list.stored(under: .problems) == list)
-        let stored = try #require(list.stored(under: .pins))
-        #expect(stored.entries.map(\.kindName) == [""] && stored.stored(under: .problems) == stored)
+        var stored = list
+        (stored.entries[0].kindName, stored.entries[0].complaint) = ("", "in use; stop it")
         #expect(stored.problems.map(\.complaint) == list.entries.map(\.complaint))
     }
 

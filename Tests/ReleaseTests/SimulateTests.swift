@@ -2,7 +2,7 @@ import Foundation
 import Harness
 import Testing
 
-/// Larger runs with the release executable in `WAGGLE_BIN`.
+/// Larger runs with the release build of `waggle-simulate`, beside `WAGGLE_BIN`.
 @Suite(
     "Simulation: the command",
     .enabled(
@@ -27,11 +27,12 @@ struct SimulateTests {
         }
     }
 
-    /// Runs `waggle simulate` with these arguments.
+    /// Runs `waggle-simulate` with these arguments.
     private func simulate(_ words: String, _ kind: String = "gossip") throws -> Outcome {
         let process = Process()
         process.executableURL = URL(fileURLWithPath: try #require(Self.program))
-        process.arguments = ["simulate", kind] + words.split(separator: " ").map { String($0) }
+            .deletingLastPathComponent().appending(path: "waggle-simulate")
+        process.arguments = [kind] + words.split(separator: " ").map { String($0) }
         let (output, error) = (Pipe(), Pipe())
         process.standardOutput = output
         process.standardError = error
@@ -125,47 +126,6 @@ struct SimulateTests {
         #expect(healed <= 10_000)
     }
 
-    @Test(
-        "the compact model detects crashes and spreads broadcasts like the full one",
-        arguments: [
-            "--cases 16 --seeds 16", "--cases 16 --seeds 8 --loss 2",
-            "--scenario S1 --nodes 99 --seeds 4",
-        ]
-    )
-    func equivalence(words: String) throws {
-        let outcome = try simulate(
-            "--json --model both --seed 40 --preset memberlist-lan --preset waggle \(words)"
-        )
-        #expect(outcome.status == 0)
-        #expect(outcome.error == "")
-        let document = try #require(outcome.documents.first)
-        let figures = try #require(document["figures"] as? [[String: Any]])
-        #expect(figures.count >= 10)
-        let cases = figures.compactMap { $0["fullCount"] as? Int }.max() ?? 0
-        #expect(cases >= 128)
-    }
-
-    @Test("two minutes of ten thousand nodes need little memory and are reproducible")
-    func tenThousand() throws {
-        let words = "--json --nodes 10000 --preset waggle --cost"
-        let outcome = try simulate(words)
-        #expect(outcome.status == 0)
-        let document = try #require(outcome.documents.first)
-        #expect(document["model"] as? String == "compact")
-        #expect(document["virtualSeconds"] as? Int == 120)
-        #expect(figure(document, "waggle", "crashes") == 16)
-        #expect(figure(document, "waggle", "crashesMissed") == 0)
-        let dead = try #require(figure(document, "waggle", "firstDeadMilliseconds", "median"))
-        // One probe interval and four more for each factor of ten.
-        #expect((17_000...18_500).contains(dead))
-        let degrade = try #require(figure(document, "waggle", "firstDrainMilliseconds", "median"))
-        #expect(degrade <= 2500)
-        // Output such as "1500 ms, 45 MB at most".
-        let memory = outcome.error.split(separator: " ").dropFirst(2).first.flatMap { Int($0) }
-        #expect(try #require(memory) < 200)
-        #expect(try simulate(words).output == outcome.output)
-    }
-
     @Test("a run fails if a requested fault never happened, and prints a command to replay it")
     func failure() throws {
         // One in a hundred of the few datagrams is lost; with some seeds none.
@@ -175,17 +135,15 @@ struct SimulateTests {
         let parts = outcome.error.split(separator: "'")
         try #require(parts.count >= 2)
         #expect(outcome.error.contains("faultsHappened 1 of 2"))
-        let words = String(parts[1]).replacing("waggle simulate gossip ", with: "")
+        let words = String(parts[1]).replacing("waggle-simulate gossip ", with: "")
         #expect(try simulate(words).status == 1)
     }
 
     @Test(
         "invalid arguments are refused with one line",
         arguments: [
-            "--scenario X9", "--preset x", "--nodes 1", "--nodes 100001", "--loss 100", "--seeds 0",
-            "--cases 0", "--model x", "--model full --nodes 2001", "--model compact --nodes 31",
-            "--model compact --scenario F1", "--nodes 2001 --scenario J1",
-            "--model both --nodes 2001", "--model both --scenario P1",
+            "--scenario X9", "--preset x", "--nodes 1", "--nodes 2001", "--loss 100", "--seeds 0",
+            "--cases 0", "--model full",
         ]
     )
     func refusal(words: String) throws {

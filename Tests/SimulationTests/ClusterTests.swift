@@ -72,7 +72,7 @@ struct ClusterTests {
         let file = folder.appending(path: "fixtures/seeds/cluster.txt")
         let lines = try String(contentsOf: file, encoding: .utf8).split(separator: "\n")
         var count = 0
-        for line in lines where line.hasPrefix("waggle simulate cluster --wild ") {
+        for line in lines where line.hasPrefix("waggle-simulate cluster --wild ") {
             let words = line.split(separator: "#")[0].split(separator: " ").map(String.init)
             let place = try #require(words.firstIndex(of: "--seed"))
             var plan = plan(try #require(UInt64(words[place + 1])), events: .random)

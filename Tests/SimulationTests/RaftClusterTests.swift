@@ -53,7 +53,7 @@ struct RaftClusterTests {
         let file = folder.appending(path: "fixtures/seeds/raft.txt")
         let lines = try String(contentsOf: file, encoding: .utf8).split(separator: "\n")
         var count = 0
-        for line in lines where line.hasPrefix("waggle simulate raft ") {
+        for line in lines where line.hasPrefix("waggle-simulate raft ") {
             let command = line.split(separator: "#")[0]
             let words = command.split(separator: " ").map(String.init)
             func number(_ name: String) -> UInt64? {

@@ -2,6 +2,7 @@ import FoundationEssentials
 import HTTPAPI
 import JSONWire
 import Synchronization
+import Terminal
 import Testing
 import waggle
 
@@ -14,18 +15,18 @@ struct CommandTests {
         arguments: [
             (
                 "sandbox add x --pid 7 --network a b --network c --internal",
-                #"POST /waggle/v1/sandboxes {"name":"x","pid":7,"network":["a","b","c"],"#
+                #"POST /waggle/v1/sandboxes?replace=true {"name":"x","pid":7,"network":["a","b","c"],"#
                     + #""internal":true}"#
             ),
             (
                 "sandbox add --listen [::1]:53 --upstream 1.1.1.1 --network a x",
-                #"POST /waggle/v1/sandboxes {"name":"x","listen":"[::1]:53","network":["a"],"#
+                #"POST /waggle/v1/sandboxes?replace=true {"name":"x","listen":"[::1]:53","network":["a"],"#
                     + #""upstream":["1.1.1.1"]}"#
             ),
             (
                 "sandbox add --pid 7 --network a --resolv-conf /r --hosts /h --hostname w "
                     + "--hostname-file /n --root /c --address 10.0.0.1 fd00::1 x",
-                #"POST /waggle/v1/sandboxes {"name":"x","pid":7,"network":["a"],"#
+                #"POST /waggle/v1/sandboxes?replace=true {"name":"x","pid":7,"network":["a"],"#
                     + #""resolvConf":"/r","hosts":"/h","hostnameFile":"/n","root":"/c","#
                     + #""hostname":"w","address":["10.0.0.1","fd00::1"]}"#
             ),
@@ -34,7 +35,7 @@ struct CommandTests {
             (
                 "endpoint add --network n --name web.1 --ip 10.0.0.1 --service web --vip 10.0.0.9 "
                     + "--alias a b --task-alias c --port tcp:http:80 --ttl 9",
-                #"POST /waggle/v1/endpoints {"network":"n","name":"web.1","ip":"10.0.0.1","#
+                #"POST /waggle/v1/endpoints?replace=true {"network":"n","name":"web.1","ip":"10.0.0.1","#
                     + #""service":"web","vip":"10.0.0.9","alias":["a","b"],"taskAlias":["c"],"#
                     + #""port":["tcp:http:80"],"ttl":9}"#
             ),
@@ -93,7 +94,9 @@ struct CommandTests {
                 answering: .json(["ids": ["e1"]])
             )
             #expect(found == status)
-            #expect(requests == (count == 0 ? [] : ["POST /waggle/v1/endpoints \(good)"]))
+            #expect(
+                requests == (count == 0 ? [] : ["POST /waggle/v1/endpoints?replace=true \(good)"])
+            )
         }
         try FileManager.default.removeItem(atPath: path)
     }
@@ -111,6 +114,23 @@ struct CommandTests {
     )
     func statuses(line: String, wanted: CommandStatus) async {
         #expect(await Waggle.run(line.split(separator: " ").map { String($0) }) == wanted)
+    }
+
+    @Test("a key is the same in each form in which editors save it, and UTF-16 needs its mark")
+    func savedKeys() async throws {
+        let path = FileManager.default.temporaryDirectory.path + "/\(UUID().uuidString).key"
+        defer { try? FileManager.default.removeItem(atPath: path) }
+        func requests(_ bytes: Data?) async throws -> [String] {
+            try #require(bytes).write(to: URL(filePath: path))
+            return try await Self.run("keys add \(path)", answering: .json([:])).1
+        }
+        let key = "CQkJCQkJCQkJCQkJCQkJCQ=="
+        let clean = try await requests(Data(key.utf8))
+        #expect(clean.count == 1)
+        for encoding in [String.Encoding.utf8, .utf16LittleEndian, .utf16BigEndian] {
+            #expect(try await requests("\u{feff}\(key)\r\n".data(using: encoding)) == clean)
+        }
+        #expect(try await requests(key.data(using: .utf16LittleEndian)) == [])
     }
 
     private static func run(

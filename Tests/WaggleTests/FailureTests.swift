@@ -1,6 +1,7 @@
 import HTTPAPI
 import HTTPClient
 import JSONWire
+import Terminal
 import Testing
 import waggle
 

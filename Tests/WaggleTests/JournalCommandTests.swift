@@ -2,6 +2,7 @@ import Foundation
 import Journal
 import JournalWire
 import LinuxSystem
+import Terminal
 import Testing
 import waggle
 

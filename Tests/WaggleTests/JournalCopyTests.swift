@@ -7,6 +7,7 @@ import LinuxSystem
 import Raft
 import RaftNode
 import Synchronization
+import Terminal
 import Testing
 import waggle
 

@@ -4,6 +4,7 @@ import KeyValue
 import LinuxSystem
 import Raft
 import RaftNode
+import Terminal
 import Testing
 import waggle
 

@@ -2,6 +2,7 @@ import Base
 import HTTPAPI
 import JSONWire
 import Names
+import Terminal
 import Testing
 import waggle
 

@@ -33,7 +33,7 @@ extension RecordData {
             "\(priority) \(weight) \(port) \(target)."
         case .wire(let bytes):
             "\\# \(bytes.count) "
-                + bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+                + bytes.hexadecimal()
         }
     }
 }

@@ -58,10 +58,7 @@ extension Registry {
         for own in endpoints.containerIDs.sorted().compactMap({ endpoints[$0] }) {
             for address in own.addresses {
                 let other = sources(of: ReverseName.name(of: address), in: own.network).first {
-                    // An older node marks no containers, but names their ids.
-                    $0.gossip != nil && !$0.isSuspected
-                        && ($0.isContainer
-                            || $0.containerID != nil && $0.containerID != own.containerID)
+                    $0.gossip != nil && !$0.isSuspected && $0.isContainer
                 }
                 if let other { clashes.append((own, other, address)) }
             }

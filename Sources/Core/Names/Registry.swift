@@ -103,13 +103,7 @@ package struct Registry: ~Copyable {
         }
 
         private mutating func insert(_ block: CIDR) {
-            var low = 0
-            var high = subnets.count
-            while low < high {
-                let middle = (low + high) / 2
-                if subnets[middle] < block { low = middle + 1 } else { high = middle }
-            }
-            subnets.insert(block, at: low)
+            subnets.insert(block, at: subnets.partitioningIndex { $0 >= block })
         }
 
         init(table: Int) {

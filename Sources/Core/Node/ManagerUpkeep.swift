@@ -194,12 +194,9 @@ package struct ManagerUpkeep: Sendable {
 
     /// The leader's hourly request also records for how long managers have run.
     private func areClocksDue(_ view: ManagerView, _ context: Context, at now: Moment) -> Bool {
-        let hasCalendar = view.state.rulesVersion >= .calendar
-        if view.isLeading, !hasCalendar { return false }
         guard let clocks, clocks.leader == view.leader else { return true }
         let isWrong =
-            hasCalendar
-            && view.state.calendar.date(at: view.time).differs(
+            view.state.calendar.date(at: view.time).differs(
                 from: context.time,
                 byOver: SwarmTime.tolerance
             )

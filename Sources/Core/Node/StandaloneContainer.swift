@@ -73,9 +73,8 @@ package struct StandaloneContainer: Hashable, Sendable {
     package var id: TaskID
     /// The id of the user's container.
     package var container: String
+    /// Whether it was created on networks of the swarm, and has no network without this node.
     package var hasGate = false
-    /// The id of its `PauseContainer`, if it has one.
-    package var pause: String?
     /// The `NetworkMode` that the user wrote.
     package var mode = ""
     /// The deployed project for which `docker compose run` has created it.
@@ -87,9 +86,6 @@ package struct StandaloneContainer: Hashable, Sendable {
         self.id = id
         self.container = container
     }
-
-    /// Whether it was created on networks of the swarm, and has no network without this node.
-    package var isManaged: Bool { hasGate || pause != nil }
 
     /// Takes the names and ids of its networks from the addresses that managers have granted.
     package mutating func nameNetworks(by assignment: Assignment) {
@@ -104,7 +100,7 @@ package struct StandaloneContainer: Hashable, Sendable {
     /// The container for `Work`.
     package var task: StandaloneTask {
         var task = StandaloneTask(id: id, container: container)
-        (task.hasGate, task.pause) = (hasGate, pause)
+        task.hasGate = hasGate
         task.requests = connections.map {
             AttachmentRequest(
                 task: $0.task,

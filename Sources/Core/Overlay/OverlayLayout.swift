@@ -210,7 +210,7 @@ struct OverlayLayout {
     }
 
     static func port(_ prefix: String, _ address: IPv4Address) -> String {
-        prefix + hexadecimal(address.value, digits: 8)
+        prefix + address.value.hexadecimal(digits: 8)
     }
 
     /// Whether a device has a name that ports of legs have in this place.

@@ -102,7 +102,7 @@ package struct HardwareAddress: Hashable, Comparable, Sendable, CustomStringConv
     var isUnicast: Bool { value != 0 && value >> 40 & 1 == 0 }
 
     package var description: String {
-        bytes.map { hexadecimal(UInt32($0), digits: 2) }.joined(separator: ":")
+        bytes.hexadecimal(separator: ":")
     }
 
     package static func < (left: HardwareAddress, right: HardwareAddress) -> Bool {
@@ -143,12 +143,6 @@ package struct InterfaceIP: Hashable, Comparable, Sendable, CustomStringConverti
     package static func < (left: InterfaceIP, right: InterfaceIP) -> Bool {
         (left.address, left.prefixBits) < (right.address, right.prefixBits)
     }
-}
-
-/// The number with leading zeros.
-func hexadecimal(_ number: UInt32, digits: Int) -> String {
-    let text = String(number, radix: 16)
-    return String(repeating: "0", count: max(0, digits - text.utf8.count)) + text
 }
 
 private func isWord(_ byte: UInt8) -> Bool {

@@ -1,3 +1,5 @@
+import Base
+
 /// One entry of the replicated log.
 public struct LogEntry: Hashable, Sendable {
     /// What an entry does once it is committed.
@@ -34,8 +36,8 @@ public struct LogEntry: Hashable, Sendable {
     /// SwarmKit's protocol.
     package var bytes: Int {
         let payload = payloadBytes
-        let fields = 4 + varintBytes(position.term.raw) + varintBytes(position.index.raw)
-        return payload == 0 ? fields : fields + 1 + varintBytes(UInt64(payload)) + payload
+        let fields = 4 + Varint.bytes(of: position.term.raw) + Varint.bytes(of: position.index.raw)
+        return payload == 0 ? fields : fields + 1 + Varint.bytes(of: UInt64(payload)) + payload
     }
 }
 
@@ -58,9 +60,4 @@ extension LogEntry.Content {
         if case .membership = self { return true }
         return false
     }
-}
-
-/// The bytes of a number in protobuf's variable-length form, 1 to 10.
-private func varintBytes(_ value: UInt64) -> Int {
-    max(1, (64 - value.leadingZeroBitCount + 6) / 7)
 }

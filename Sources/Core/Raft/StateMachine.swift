@@ -14,6 +14,10 @@ public protocol StateMachine: Sendable {
     /// encrypted.
     static var holdsSecrets: Bool { get }
 
+    /// Whether the last command has changed how commands are applied, so that the log before it should
+    /// never be replayed again.
+    var needsSnapshot: Bool { get }
+
     init()
     /// Applies a command; returns the result for its proposer.
     ///
@@ -25,6 +29,9 @@ public protocol StateMachine: Sendable {
 extension StateMachine {
     /// False, unless a machine says otherwise.
     public static var holdsSecrets: Bool { false }
+
+    /// False, unless a machine says otherwise.
+    public var needsSnapshot: Bool { false }
 }
 
 /// Builds a state machine from the bytes of a snapshot.

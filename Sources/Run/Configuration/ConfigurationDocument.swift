@@ -49,7 +49,7 @@ struct ConfigurationDocument {
             throw .unreadable(file: file, why: "\(error)")
         }
         do {
-            root = try JSONValue(parsing: bytes)
+            root = try JSONValue(file: bytes)
         } catch {
             throw .malformed(file: file, error)
         }

@@ -57,7 +57,9 @@ package struct Daemon: Sendable {
         let configuration = self.configuration
         let engine = configuration.engine.socketPath(besides: sockets.paths)
         let servers =
-            (isMember ? engine : nil).map { EngineSettings(ofDockerdAt: $0).dnsServers } ?? []
+            // The agent reports settings that cannot be read.
+            (isMember ? engine : nil).flatMap { try? EngineSettings(ofDockerdAt: $0).dnsServers }
+            ?? []
         let loop = try await ControlLoop.start {
             try ControlState.start(
                 configuration,

@@ -282,9 +282,7 @@ struct RegistryLog: ~Copyable {
         case .addEndpoints(let list):
             let kept = list.filter { $0.origin == .command }
             guard !kept.isEmpty else { return nil }
-            // Earlier versions read a record only up to its first target.
-            let ordered = kept.filter { $0.target == nil } + kept.filter { $0.target != nil }
-            return ["op": "endpoints", "value": .array(ordered.map(item))]
+            return ["op": "endpoints", "value": .array(kept.map(item))]
         case .removeEndpoint(let id):
             return ["op": "removeEndpoint", "id": .string(id)]
         case .drainEndpoint(let id):

@@ -110,8 +110,6 @@ package final class NodeRuntime: Sendable {
         guard let parts else { return containers }
         containers.assignment = parts.node.orders.value.assignment ?? Assignment()
         containers.standalone = parts.node.containers.standalone.byContainer
-        containers.pauses = parts.agent?.pauses.tasks ?? [:]
-        for own in containers.standalone.values { own.pause.map { containers.pauses[$0] = own.id } }
         return containers
     }
 
@@ -202,6 +200,9 @@ package final class NodeRuntime: Sendable {
     /// Replaces the root certificate, join tokens or the unlock key, together with the swarm's spec.
     private func renewKeys(_ update: UpdateSwarm) async throws {
         guard let cluster = driver.state?.cluster?.value else { throw DockerFault.noLeader }
+        if let manager, let hold = UpgradeHold(manager.state, on: manager.node) {
+            throw DockerFault(hold)
+        }
         var keys = ClusterKeys(version: update.version)
         keys.spec = update.spec
         var root = cluster.rootCA
@@ -210,7 +211,6 @@ package final class NodeRuntime: Sendable {
                 try root.beginRotation(
                     to: new.certificate,
                     key: new.key,
-                    isConfirmed: driver.state?.rulesVersion ?? .first >= .calendar,
                     at: Clock.unixSeconds()
                 )
             } catch { throw DockerFault(400, "\(error)") }

@@ -133,14 +133,6 @@ package struct DockerRoutes: Sendable {
         case .merge(let merge):
             async let engine = (try? swarm.engine.proxy(within: merge.patience))?
                 .reply(to: request, within: merge.patience)
-            if request.route == .info, !node.containers.pauses.isEmpty {
-                async let pauses = (try? swarm.engine.proxy(within: merge.patience))?
-                    .pauses(within: merge.patience)
-                let info = merge.reply(await engine, []).json ?? .null
-                return whole(
-                    .json(LocalContainers.describe(info: info, without: await pauses ?? []))
-                )
-            }
             if merge.commands.isEmpty {
                 let compose = ComposeRoutes(swarm: swarm, request: request)
                 return whole(await compose.hidingDeployed(networks: merge.reply(await engine, [])))

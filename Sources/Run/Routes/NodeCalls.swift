@@ -24,8 +24,6 @@ extension NodeRuntime {
             try await TaskCall(swarm: self, task: containers.assignment.tasks[task]).serve(call)
         case .node(_, .examination): try await NodeExaminer(swarm: self).serve(call)
         case .node(_, .questions): try await LocalResolvers(swarm: self).serve(call)
-        case .node(_, .unmarkedMove):
-            throw CallFailure.refused("upgrade Waggle on all managers first")
         case .node(_, .images):
             let (parts, engine) = try connectedParts()
             try await ImageCall.serve(call, parts.images, engine)

@@ -12,21 +12,16 @@ extension ServiceRoutes {
     package func rollouts(ofStack stack: String) async throws -> JSONValue {
         let (state, node) = (try await state(isWriting: false), await swarm.node())
         guard node.hasLeader, let time = swarm.manager?.time else { throw DockerFault.noLeader }
-        let health = SwarmHealth(state, hasLeader: true)
         return .array(
-            state.rollouts(ofStack: stack, at: time).map { service, rollout in
-                let closed = node.id.flatMap { health.byNode[$0] }?.first {
-                    $0.problem.kind == .port && $0.services.contains(service.name)
-                }
-                let failure = rollout.phase == .running ? closed?.problem.text : nil
-                return [
+            state.rollouts(ofStack: stack, on: node.id ?? .none, at: time).map { service, rollout in
+                [
                     "name": .string(service.name),
-                    "phase": .string((failure == nil ? rollout.phase : .failed).rawValue),
-                    "detail": .string(failure ?? rollout.detail),
+                    "phase": .string(rollout.phase.rawValue),
+                    "detail": .string(rollout.detail),
                     "startingSeconds": .integer(rollout.startingSeconds),
                     "hasEnded": .bool(rollout.hasEnded), "nodes": .strings(rollout.nodes),
                     "neededNodes": .strings(rollout.neededNodes),
-                    "problems": .strings(health.byService[service.name] ?? []),
+                    "problems": .strings(rollout.problems),
                 ]
             }
         )

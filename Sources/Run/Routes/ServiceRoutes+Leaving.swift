@@ -17,7 +17,7 @@ extension ServiceRoutes {
     package func export(withSecrets: Bool, to peer: APIPeer?) async throws(DockerFault) -> JSONValue
     {
         if withSecrets { try Self.checkRoot(peer) }
-        return try await state(isWriting: false).withVolumeRecords.export(
+        return try await state(isWriting: false).export(
             withSecrets: withSecrets,
             tag: ImageStore.tag
         )

@@ -16,6 +16,11 @@ package struct ServiceRoutes: Sendable {
         let newest = await swarm.manager?.current(isWriting: isWriting)
         try await swarm.node().checkManager()
         if isWriting, newest == nil { throw swarm.manager?.faultWithoutLeader ?? .noLeader }
+        if isWriting, let newest, let own = swarm.manager?.node,
+            let hold = UpgradeHold(newest, on: own)
+        {
+            throw DockerFault(hold)
+        }
         return newest ?? swarm.manager?.state ?? ClusterState()
     }
 
@@ -60,10 +65,6 @@ package struct ServiceRoutes: Sendable {
         if let notice = service.stopNotice { throw DockerFault(409, notice) }
         if job.isRunning {
             throw DockerFault(409, "\(name) is running; see 'docker service ps \(name)'")
-        }
-        // An older leader would not skip the number of this run.
-        guard state.rulesVersion >= .homes else {
-            throw DockerFault(409, "upgrade Waggle on all managers first")
         }
         let outcomes = try await swarm.manager?.propose(
             [.setJobStatus(service.id, job.status(ofRunDue: nil, at: .now))],

@@ -28,8 +28,7 @@ package struct EngineResolvConf: Sendable {
         guard let digest = try? TextFile.read(path: digestPath, bytesMax: 256),
             let bytes = try? TextFile.bytes(path: path, bytesMax: Self.bytesMax)
         else { return false }
-        let hex = SHA256.hash(bytes.span).map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }
-        return !digest.hasSuffix(hex.joined())
+        return !digest.hasSuffix(SHA256.hash(bytes.span).hexadecimal())
     }
 
     /// Whether it has 127.0.0.11 as a name server.

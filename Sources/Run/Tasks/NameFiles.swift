@@ -71,13 +71,9 @@ extension NameFiles.Paths {
         self.init(hosts: path("HostsPath"), resolvConf: path("ResolvConfPath"))
     }
 
-    /// The files that a process sees; `setsResolver`: false for only its `/etc/hosts`.
-    init(in pid: Int32, setsResolver: Bool) {
+    /// The `/etc/hosts` that a process sees.
+    init(in pid: Int32) {
         let root = "/proc/\(pid)/root"
-        self.init(
-            hosts: root + "/etc/hosts",
-            resolvConf: setsResolver ? root + "/etc/resolv.conf" : nil,
-            root: root
-        )
+        self.init(hosts: root + "/etc/hosts", resolvConf: nil, root: root)
     }
 }

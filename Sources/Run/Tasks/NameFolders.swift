@@ -35,7 +35,10 @@ package struct NameFolders: Sendable {
             atPath: folder(id),
             withIntermediateDirectories: true
         )
-        for (name, text) in zip(Self.names, [hosts, Self.resolvConf(host, engine.settings), ""]) {
+        for (name, text) in zip(
+            Self.names,
+            [hosts, try Self.resolvConf(host, engine.settings), ""]
+        ) {
             try ForeignFile.write(.init(path: "\(folder(id))/\(name)"), text)
         }
     }
@@ -112,13 +115,13 @@ package struct NameFolders: Sendable {
     }
 
     /// Search domains and options are the user's, or else the engine's, or else the machine's.
-    private static func resolvConf(_ host: JSONValue, _ engine: EngineSettings) -> String {
-        func read(_ path: String) -> ResolvConf? {
-            (try? TextFile.read(path: path, bytesMax: 1 << 20)).map { ResolvConf($0, own: nil) }
+    private static func resolvConf(_ host: JSONValue, _ engine: EngineSettings) throws -> String {
+        func read(_ path: String) throws -> ResolvConf? {
+            try TextFile.text(ifAny: path, bytesMax: 1 << 20).map { ResolvConf($0, own: nil) }
         }
-        var machine = read("/etc/resolv.conf") ?? ResolvConf("")
+        var machine = try read("/etc/resolv.conf") ?? ResolvConf("")
         if machine.nameServers.map({ "\($0.endpoint.address)" }) == ["127.0.0.53"] {
-            machine = read("/run/systemd/resolve/resolv.conf") ?? machine
+            machine = try read("/run/systemd/resolve/resolv.conf") ?? machine
         }
         let lines = [
             ("search", [host["DnsSearch"].texts, engine.dnsSearch, machine.searchWords]),

@@ -200,10 +200,7 @@ package final class StandaloneContainers: Sendable {
     // MARK: For `Work`
 
     /// Takes up an engine that has just answered.
-    package func find(in engine: EngineClient) async throws {
-        for record in try await PauseContainer.records(in: engine, isKnown: { self[$0] != nil }) {
-            content.change { $0.entries[record.id] = Entry(record) }
-        }
+    package func find(in engine: EngineClient) async {
         if byContainer.values.contains(where: \.hasGate) {
             do {
                 try await gates.renew(for: engine)
@@ -228,13 +225,9 @@ package final class StandaloneContainers: Sendable {
             return nil
         }
         let container = try await engine.get("/containers/\(entry.record.container)/json")
-        var owner = container
-        if let pause = entry.record.pause {
-            owner = try await engine.get("/containers/\(pause)/json")
-        }
-        let namespace = ContainerNamespace(owner)
+        let namespace = ContainerNamespace(container)
         let isNew = !plane.tables.containers.contains { $0.id == OverlayID(id) && !$0.hasEnded }
-        var setup = namespace.setup(of: container, isJoining: entry.joins > 0)
+        var setup = namespace.setup(isJoining: entry.joins > 0)
         setup.project = try await project(of: container, entry.record, engine)
         // The container may have its own resolver by now, as VPN clients do.
         let isStarting = gates.isWaiting(pid)
@@ -256,8 +249,8 @@ package final class StandaloneContainers: Sendable {
             content.entries[id] = entry
         }
         try await save()
-        var paths = NameFiles.Paths(in: pid, setsResolver: PauseContainer.isOne(pid))
-        if engine.isPodman, entry.record.isManaged {
+        var paths = NameFiles.Paths(in: pid)
+        if engine.isPodman, entry.record.hasGate {
             // Its files may have the addresses of an earlier run.
             if isNew || isStarting {
                 try await gates.names.write(for: id, like: namespace.settings, engine)

@@ -29,7 +29,7 @@ struct TaskConnections: TaskHost {
 
     func connected(_ engine: EngineClient) async throws {
         try await networks.follow(engine.settings)
-        try await own.standalone.find(in: engine)
+        await own.standalone.find(in: engine)
     }
 
     func review(_ containers: [JSONValue], _ engine: EngineClient) async {
@@ -138,15 +138,7 @@ struct TaskConnections: TaskHost {
             )
         }
         guard let plan = plan(task) else { return [] }
-        let ports = try await networks.connect(plan, of: task.id, pid, files: files)
-        if files != nil, own.standalone[task.id]?.pause != nil {
-            try PauseContainer.copy(
-                own.gates.names.paths(of: task.id),
-                to: own.folders,
-                of: task.id
-            )
-        }
-        return ports
+        return try await networks.connect(plan, of: task.id, pid, files: files)
     }
 
     func serve(_ task: SwarmTask, _ pid: Int32) async throws {

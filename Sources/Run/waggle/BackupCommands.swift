@@ -3,6 +3,7 @@ import FoundationEssentials
 import HTTPAPI
 import JSONWire
 import RaftNode
+import Terminal
 
 /// The `--key-file` flag of `backup` and `restore`.
 struct BackupKeyOption: ParsableArguments {

@@ -1,5 +1,6 @@
 import FoundationEssentials
 import JSONWire
+import Terminal
 
 /// The backups of one node and swarm in a directory, which may have other files too.
 ///

@@ -1,5 +1,6 @@
 import ArgumentParser
 import SwarmCore
+import Terminal
 
 /// Finds the command that a user has meant by one that Waggle does not have.
 enum CommandHint {

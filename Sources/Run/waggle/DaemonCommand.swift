@@ -3,6 +3,7 @@ import Configuration
 import Daemon
 import HTTPAPI
 import LinuxSystem
+import Terminal
 
 /// `waggle daemon`: runs the node.
 package struct DaemonCommand: AsyncParsableCommand {

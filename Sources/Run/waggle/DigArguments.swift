@@ -1,4 +1,5 @@
 import Base
+import Terminal
 
 /// The arguments of dig, with the server and its port taken out.
 ///

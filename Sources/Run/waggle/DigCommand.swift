@@ -4,6 +4,7 @@ import HTTPAPI
 import JSONWire
 import LinuxSystem
 import Names
+import Terminal
 import Waiting
 
 struct DigCommand: AsyncParsableCommand {

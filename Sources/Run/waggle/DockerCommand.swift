@@ -1,4 +1,5 @@
 import LinuxSystem
+import Terminal
 
 /// Runs `docker` against one socket, whatever the user's context is.
 struct DockerCommand: Sendable {

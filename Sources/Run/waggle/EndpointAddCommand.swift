@@ -2,6 +2,7 @@ import ArgumentParser
 import HTTPAPI
 import JSONWire
 import Names
+import Terminal
 
 extension EndpointCommand {
     struct Add: AsyncParsableCommand {
@@ -111,7 +112,7 @@ extension EndpointCommand {
             let name = file == "-" ? "stdin" : file
             do {
                 let value = try JSONValue(
-                    parsing: bytes,
+                    file: bytes,
                     limits: JSONLimits(bytesMax: bytesMax, depthMax: 8)
                 )
                 guard case .array(let elements) = value else {

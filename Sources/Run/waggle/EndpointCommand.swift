@@ -1,5 +1,6 @@
 import ArgumentParser
 import HTTPAPI
+import Terminal
 
 struct EndpointCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

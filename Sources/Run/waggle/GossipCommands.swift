@@ -2,6 +2,7 @@ import ArgumentParser
 import Base
 import HTTPAPI
 import JSONWire
+import Terminal
 
 struct MembersCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -100,8 +101,6 @@ struct LeaveCommand: AsyncParsableCommand {
             "This node then resolves only its own names until it joins again."
     )
 
-    /// Leaving takes the endpoints out of answers anyway.
-    @Flag(help: .hidden) var drain = false
     @OptionGroup var socket: SocketOption
 
     func run() async throws {

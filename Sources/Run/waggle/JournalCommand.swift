@@ -1,7 +1,9 @@
 import ArgumentParser
+import Base
 package import Journal
 import JournalWire
 import LinuxSystem
+import Terminal
 
 struct JournalCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -172,8 +174,7 @@ package enum JournalView {
     }
 
     static func hex(_ number: UInt64) -> String {
-        let digits = String(number, radix: 16)
-        return String(repeating: "0", count: 16 - digits.count) + digits
+        number.hexadecimal(digits: 16)
     }
 
     private static func hex(_ bytes: [UInt8]) -> String {

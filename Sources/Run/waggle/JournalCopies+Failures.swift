@@ -2,6 +2,7 @@ import Journal
 import JournalWire
 import LinuxSystem
 import RaftNode
+import Terminal
 
 /// What the commands say when they fail.
 extension JournalCopies {

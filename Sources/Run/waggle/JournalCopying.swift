@@ -5,6 +5,7 @@ import Journal
 import JournalWire
 import LinuxSystem
 package import RaftNode
+import Terminal
 
 extension JournalCommand {
     struct Backup: ParsableCommand {

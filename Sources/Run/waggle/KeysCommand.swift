@@ -3,6 +3,7 @@ import Base
 import HTTPAPI
 import JSONWire
 import LinuxSystem
+import Terminal
 
 struct KeysCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -94,12 +95,12 @@ private enum KeyText {
     private static let bytesMax = 4096
 
     static func read(_ file: String?) throws -> String {
-        let bytes: [UInt8]
-        do throws(SystemError) {
+        let text: String
+        do {
             if let file {
-                bytes = try TextFile.bytes(path: file, bytesMax: bytesMax)
+                text = try SavedText.text(TextFile.bytes(path: file, bytesMax: bytesMax))
             } else {
-                bytes = try TextFile.standardInput(bytesMax: bytesMax)
+                text = try SavedText.text(TextFile.standardInput(bytesMax: bytesMax))
             }
         } catch {
             throw CommandFailure(
@@ -109,7 +110,6 @@ private enum KeyText {
                 advice: "specify a file with 16, 24 or 32 bytes in base64"
             )
         }
-        let text = SavedText.text(bytes)
         return String(text.filter { !$0.isWhitespace })
     }
 }

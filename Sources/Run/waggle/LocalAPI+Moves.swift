@@ -2,6 +2,7 @@ import Base
 import HTTPAPI
 import HTTPClient
 import JSONWire
+import Terminal
 
 extension LocalAPI {
     private static let lineBytesMax = 1 << 20

@@ -1,6 +1,7 @@
 import ArgumentParser
 import HTTPAPI
 import JSONWire
+import Terminal
 
 /// The `--socket` flag of all commands that call the daemon.
 struct SocketOption: ParsableArguments {
@@ -14,16 +15,11 @@ struct SocketOption: ParsableArguments {
             environment: Console.environment,
             isRoot: Console.isRoot,
             exists: Console.exists,
-            configured: { SystemConfiguration.read()["api"]?["socket"]?.stringValue }
+            // Members of the socket's group need not be able to read the file.
+            configured: { try? SystemConfiguration.read()["api"]?["socket"]?.stringValue }
         )
         return LocalAPI(client: APIClient(socketPath: path), words: words)
     }
-}
-
-/// The `--json` flag of all commands that print data.
-struct JSONFlag: ParsableArguments {
-    @Flag(help: "Print JSON (docs/reference/api.md).")
-    var json = false
 }
 
 /// Client of the daemon's local API for one command.
@@ -62,20 +58,14 @@ struct LocalAPI {
     /// Adds something, or replaces what has its name or id, and prints the daemon's notes.
     @discardableResult
     func add(to collection: String, _ body: [UInt8]) async throws -> APIResponse {
-        var request = APIRequest(
-            method: "POST",
-            path: WaggleRoute.prefix + [collection],
-            query: [],
-            body: body
+        let response = try await client.send(
+            APIRequest(
+                method: "POST",
+                path: WaggleRoute.prefix + [collection],
+                query: [APIRequest.Parameter("replace", "true")],
+                body: body
+            )
         )
-        var response = try await client.send(request)
-        if response.status == 409 {
-            // Only now, since the daemon of an earlier release refuses the parameter.
-            request.query = [APIRequest.Parameter("replace", "true")]
-            if case let second = try await client.send(request), second.status != 400 {
-                response = second
-            }
-        }
         if let failure = CommandFailure(response, in: words) { throw failure }
         return Self.printingNotes(of: response)
     }

@@ -2,6 +2,7 @@ import ArgumentParser
 import Base
 import HTTPAPI
 import JSONWire
+import Terminal
 
 struct StatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -3,6 +3,7 @@ import Base
 import FoundationEssentials
 import HTTPAPI
 import Names
+import Terminal
 
 struct QueryCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -45,7 +46,8 @@ struct QueryCommand: AsyncParsableCommand {
         let target = try target()
         guard let from else {
             let exchange =
-                target.server.map { (endpoint: $0, scope: target.scope) } ?? Self.systemServer()
+                try target.server.map { (endpoint: $0, scope: target.scope) }
+                ?? Self.systemServer()
             let server = SocketEndpoint(
                 address: exchange.endpoint.address,
                 port: port ?? exchange.endpoint.port
@@ -107,9 +109,10 @@ struct QueryCommand: AsyncParsableCommand {
     }
 
     /// The first server in `/etc/resolv.conf`.
-    private static func systemServer() -> (endpoint: SocketEndpoint, scope: InterfaceScope?) {
-        let file = FileManager.default.contents(atPath: "/etc/resolv.conf")
-        let text = file.map { SavedText.text(Array($0)) } ?? ""
+    private static func systemServer() throws -> (endpoint: SocketEndpoint, scope: InterfaceScope?)
+    {
+        let path = "/etc/resolv.conf"
+        let text = Console.exists(path) ? try Console.text(path, bytesMax: 1 << 20) : ""
         let server = ResolvConf(text, own: nil).askedServers[0]
         return (server.endpoint, server.scope)
     }

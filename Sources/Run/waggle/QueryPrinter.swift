@@ -3,6 +3,7 @@ import DNSWire
 import HTTPAPI
 import JSONWire
 import LDNS
+import Terminal
 
 /// Formats a reply for people or programs with libldns.
 ///

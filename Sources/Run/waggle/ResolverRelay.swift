@@ -2,6 +2,7 @@ import Base
 import HTTPAPI
 import NIOCore
 import NIOPosix
+import Terminal
 
 /// A DNS server on loopback whose queries the daemon passes to a resolver on another node.
 struct ResolverRelay: Sendable {

@@ -3,6 +3,7 @@ import Base
 import HTTPAPI
 import JSONWire
 import Names
+import Terminal
 
 struct SandboxCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

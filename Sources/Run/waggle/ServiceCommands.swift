@@ -1,6 +1,7 @@
 import ArgumentParser
 import HTTPAPI
 import JSONWire
+import Terminal
 
 struct JobsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

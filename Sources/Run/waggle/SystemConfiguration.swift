@@ -3,6 +3,7 @@ import FoundationEssentials
 import ArgumentParser
 import JSONWire
 import LinuxSystem
+import Terminal
 
 /// The configuration file that `waggle.service` starts the daemon with.
 enum SystemConfiguration {
@@ -10,10 +11,16 @@ enum SystemConfiguration {
     /// Enough for a configuration with the maximum number of endpoints.
     static let bytesMax = 64 << 20
 
-    /// Null if the file is missing, unreadable or no JSON; the daemon is the one to report that.
-    static func read(at path: String = path) -> JSONValue {
-        guard let bytes = try? TextFile.bytes(path: path, bytesMax: bytesMax) else { return .null }
-        return (try? JSONValue(parsing: bytes)) ?? .null
+    /// Reads this or dockerd's configuration; null if the file is missing or empty.
+    static func read(at path: String = path) throws(CommandFailure) -> JSONValue {
+        do {
+            let text = try TextFile.text(ifAny: path, bytesMax: bytesMax) ?? ""
+            let limits = JSONLimits(bytesMax: bytesMax, keepsLastDuplicate: true)
+            return text.allSatisfy(\.isWhitespace)
+                ? .null : try JSONValue(parsing: text, limits: limits)
+        } catch {
+            throw CommandFailure(.failed, what: "", why: "\(path): \(error)")
+        }
     }
 
     /// The file that the installed unit names, which may be another one; nil for none.
@@ -29,7 +36,7 @@ enum SystemConfiguration {
 
     /// Sets `overlay.outboundIPv6`, and keeps the file's other keys and its mode.
     static func enableOutboundIPv6(at path: String) throws {
-        var document = try JSONValue(parsing: try Console.read(path, bytesMax: bytesMax))
+        var document = try JSONValue(file: try Console.read(path, bytesMax: bytesMax))
         var overlay = document["overlay"] ?? [:]
         overlay["outboundIPv6"] = true
         document["overlay"] = overlay

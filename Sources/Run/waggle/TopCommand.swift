@@ -2,6 +2,7 @@ import ArgumentParser
 import HTTPAPI
 import JSONWire
 import LinuxSystem
+import Terminal
 
 struct TopCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

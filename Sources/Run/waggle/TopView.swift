@@ -1,5 +1,6 @@
 import Base
 package import JSONWire
+import Terminal
 
 /// Formats `GET top`.
 extension Views {

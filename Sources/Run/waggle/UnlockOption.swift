@@ -2,6 +2,7 @@ import ArgumentParser
 import Base
 import LinuxSystem
 import NodeStore
+import Terminal
 
 /// The unlock key of a locked swarm, for commands that read a manager's log.
 ///
@@ -22,20 +23,21 @@ struct UnlockOption: ParsableArguments {
     /// The key's bytes; nil without a file.
     func key(for command: String) throws -> [UInt8]? {
         guard let file = unlockKeyFile else { return nil }
-        let bytes: [UInt8]
-        do throws(SystemError) {
-            bytes =
+        let text: String
+        do {
+            text = try SavedText.text(
                 file == "-"
-                ? try TextFile.standardInput(bytesMax: Self.bytesMax)
-                : try TextFile.bytes(path: file, bytesMax: Self.bytesMax)
+                    ? TextFile.standardInput(bytesMax: Self.bytesMax)
+                    : TextFile.bytes(path: file, bytesMax: Self.bytesMax)
+            )
         } catch {
             throw CommandFailure(
-                error.isNoSuchFile ? .absent : .failed,
+                (error as? SystemError)?.isNoSuchFile == true ? .absent : .failed,
                 what: "journal \(command)",
                 why: "\(error)"
             )
         }
-        if let key = UnlockKey.read(SavedText.text(bytes)) { return key }
+        if let key = UnlockKey.read(text) { return key }
         throw CommandFailure(
             .usage,
             what: "journal \(command)",

@@ -1,4 +1,5 @@
 package import JSONWire
+import Terminal
 
 extension Views {
     /// One network: what names know of it, then what the kernel has.

@@ -1,5 +1,6 @@
 import Base
 package import JSONWire
+import Terminal
 
 /// Formats the daemon's documents.
 ///

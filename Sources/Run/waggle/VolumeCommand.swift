@@ -3,6 +3,7 @@ import Base
 import HTTPAPI
 import JSONWire
 import LinuxSystem
+import Terminal
 
 struct VolumeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

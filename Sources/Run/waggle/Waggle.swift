@@ -1,6 +1,7 @@
 package import ArgumentParser
 import HTTPAPI
 import OpenSSL
+package import Terminal
 
 /// The `waggle` executable.
 @main
@@ -51,7 +52,6 @@ package struct Waggle: AsyncParsableCommand {
                     AuditCommand.self, KeysCommand.self,
                 ]
             ),
-            CommandGroup(name: "Simulate", subcommands: [SimulateCommand.self]),
         ]
     )
 
@@ -98,25 +98,5 @@ package struct Waggle: AsyncParsableCommand {
             Console.complain(failure.line)
             return failure.status
         }
-    }
-}
-
-/// The existing subcommands that a command line names, such as `sandbox add`.
-package struct CommandPath {
-    package let words: [String]
-    /// The subcommands that may follow.
-    let next: [String]
-
-    package init(_ arguments: [String], root: any ParsableCommand.Type) {
-        var words: [String] = []
-        var command = root
-        for argument in arguments {
-            let next = command.configuration.subcommands.first { $0._commandName == argument }
-            guard let next else { break }
-            words.append(argument)
-            command = next
-        }
-        self.words = words
-        next = command.configuration.subcommands.map { $0._commandName }
     }
 }

@@ -38,7 +38,6 @@ package final class Agent: Sendable {
     /// An engine that answers nothing for so long is hung.
     private static let hangSeconds: Int64 = 45
 
-    package let pauses = PauseContainers()
     private let host: any TaskHost
     private let http: HTTPClient
     private let node: AgentNode
@@ -59,10 +58,7 @@ package final class Agent: Sendable {
         self.post = post
         shared = Mutex(Shared(status: Status(socket: socketPath)))
         self.host = host
-        steps = AgentSteps(node, host) { [pauses] input in
-            if case .listed(_, let containers) = input { pauses.note(containers) }
-            post(input)
-        }
+        steps = AgentSteps(node, host, post: post)
     }
 
     // MARK: For the daemon

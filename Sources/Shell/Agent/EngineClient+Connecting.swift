@@ -24,7 +24,7 @@ extension EngineClient {
                 throw EngineProblem.rootless
             }
             engine.settings = EngineSettings(info: info, version: answer)
-            let dockerd = engine.settings.readProcess(
+            let dockerd = try engine.settings.readProcess(
                 named: engine.isPodman ? "podman" : "dockerd",
                 at: http.socketPath
             )
@@ -181,12 +181,16 @@ package enum EngineProblem: Error, Hashable, Sendable, Complaining {
     case oldPodman(version: String)
     case ourselves
     case rootless
+    /// Without dockerd's settings, tasks could get other name servers, and ports other addresses.
+    case settings(file: String, why: String)
     case tooNew(oldest: APIVersion)
     case inSwarm(state: String)
 
     package var complaint: Complaint {
         switch self {
         case .unreachable(let fault): "\(fault)"
+        case .settings(let file, let why):
+            Complaint("cannot read the engine's \(file): \(why)", fix: "correct that file")
         case .foreign(let path): "\(path) is not the socket of a container engine"
         case .oldPodman(let version):
             Complaint(

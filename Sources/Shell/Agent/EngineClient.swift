@@ -152,20 +152,6 @@ package struct EngineClient: Sendable {
         return value?["message"]?.stringValue
             ?? String(decoding: body.prefix(1_000), as: UTF8.self)
     }
-
-    /// Escapes a query's value.
-    package static func escape(_ text: String) -> String {
-        var out: [UInt8] = []
-        for byte in text.utf8 {
-            switch byte {
-            case 48...57, 65...90, 97...122, 45, 46, 95, 126: out.append(byte)
-            default:
-                let digits = String(byte, radix: 16, uppercase: true)
-                out += "%\(byte < 16 ? "0" : "")\(digits)".utf8
-            }
-        }
-        return String(decoding: out, as: UTF8.self)
-    }
 }
 
 /// A version of the Engine API, such as 1.41.

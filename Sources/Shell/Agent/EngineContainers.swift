@@ -8,7 +8,7 @@ extension EngineClient {
     /// The container with this name or id; nil if there is none.
     func inspect(_ name: String) async throws(EngineFault) -> ContainerSight? {
         do {
-            return try sight(try await get("/containers/\(Self.escape(name))/json"))
+            return try sight(try await get("/containers/\(Percent.encode(name))/json"))
         } catch {
             if error.status == 404 { return nil }
             throw error
@@ -16,6 +16,16 @@ extension EngineClient {
     }
 
     func sight(_ container: JSONValue) throws(EngineFault) -> ContainerSight {
+        var sight = try state(of: container)
+        if let mode = container["HostConfig"]?["NetworkMode"]?.stringValue,
+            mode.hasPrefix("container:")
+        {
+            sight.pause = String(mode.trimmingPrefix("container:"))
+        }
+        return sight
+    }
+
+    private func state(of container: JSONValue) throws(EngineFault) -> ContainerSight {
         guard let id = container["Id"]?.stringValue, let state = container["State"],
             let status = state["Status"]?.stringValue
         else { throw .unreadable("a container without Id or State") }
@@ -40,8 +50,6 @@ extension EngineClient {
                 id: id,
                 state: .exited(code: code, cause: isOutOfMemory ? SwarmTask.outOfMemory : cause)
             )
-            let policy = container["HostConfig"]?["RestartPolicy"]?["Name"]?.stringValue
-            sight.isDue = Self.lacksPause(policy: policy, error: cause)
             sight.predatesEngine =
                 state["StartedAt"]?.stringValue.flatMap { RFC3339.nanoseconds($0) }.map {
                     $0 > 0 && $0 < startTime
@@ -70,7 +78,7 @@ extension EngineClient {
     /// All containers with this node's label, also those that have ended.
     func containers(of node: NodeID) async throws(EngineFault) -> [Work.ListedContainer] {
         let filters: JSONValue = ["label": [.string("\(ContainerLabel.node)=\(node)")]]
-        let list = try await allContainers("&filters=" + Self.escape(filters.description))
+        let list = try await allContainers("&filters=" + Percent.encode(filters.description))
         return try Self.survey(list, of: node, isFiltered: true).own
     }
 
@@ -124,8 +132,7 @@ extension EngineClient {
         guard let task = labels[ContainerLabel.task]?.stringValue.flatMap({ TaskID($0) }) else {
             return nil
         }
-        let role: Work.Role = labels[PauseContainer.label] == nil ? .task : .pause
-        return Work.ListedContainer(task: task, role: role, id: id)
+        return Work.ListedContainer(task: task, id: id)
     }
 
     /// Creates a container, or finds the one of this task that has the name already.
@@ -135,12 +142,12 @@ extension EngineClient {
         for task: TaskID
     ) async throws(EngineFault) -> ContainerSight {
         do throws(EngineFault) {
-            let answer = try await post("/containers/create?name=" + Self.escape(name), body)
+            let answer = try await post("/containers/create?name=" + Percent.encode(name), body)
             guard let id = answer["Id"]?.stringValue else { throw .unreadable("no Id") }
             return ContainerSight(id: id, state: .created)
         } catch {
             guard error.isNameTaken else { throw error }
-            let container = try await get("/containers/\(Self.escape(name))/json")
+            let container = try await get("/containers/\(Percent.encode(name))/json")
             let labels = container["Config"]?["Labels"] ?? .null
             let id = container["Id"]?.stringValue ?? ""
             guard Self.listed(id, labels)?.task == task else { throw error }
@@ -202,7 +209,7 @@ extension EngineClient {
         answerMilliseconds: Int64
     ) async throws(EngineFault) {
         let (name, tag) = Self.parts(of: image)
-        let query = "?fromImage=\(Self.escape(name))&tag=\(Self.escape(tag))"
+        let query = "?fromImage=\(Percent.encode(name))&tag=\(Percent.encode(tag))"
         let (_, call) = try await open(
             "POST",
             "/images/create" + query,
@@ -236,7 +243,9 @@ extension EngineClient {
     /// Escapes all characters but those that references have.
     package static func escapePath(_ image: String) -> String {
         image.split(separator: "/", omittingEmptySubsequences: false)
-            .map { escape(String($0)).replacing("%3A", with: ":").replacing("%40", with: "@") }
+            .map {
+                Percent.encode(String($0)).replacing("%3A", with: ":").replacing("%40", with: "@")
+            }
             .joined(separator: "/")
     }
 }
@@ -246,6 +255,6 @@ extension Work.ListedContainer {
     ///
     /// Labels alone prove nothing: `docker commit` copies them to an image and its containers.
     func isNamed(_ name: String) -> Bool {
-        name.hasSuffix(role == .pause ? PauseContainer.name(of: task) : ".\(task)")
+        name.hasSuffix(".\(task)")
     }
 }

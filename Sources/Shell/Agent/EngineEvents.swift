@@ -1,3 +1,4 @@
+import Base
 import HTTPClient
 import JSONWire
 import SwarmCore
@@ -22,7 +23,7 @@ struct EngineEvents {
                 "unpause",
             ]
         }
-        let query = "?filters=" + EngineClient.escape(filters.description)
+        let query = "?filters=" + Percent.encode(filters.description)
         lines = JSONLines(try await engine.open("GET", "/events" + query).call)
     }
 

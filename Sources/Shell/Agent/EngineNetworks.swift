@@ -1,3 +1,4 @@
+import Base
 import JSONWire
 import SwarmCore
 
@@ -22,7 +23,7 @@ extension EngineClient {
     /// Creates the network, unless it is there.
     private func provide(_ network: Network) async throws {
         if network.spec.isPredefined { return }
-        let path = "/networks/\(Self.escape(network.name))"
+        let path = "/networks/\(Percent.encode(network.name))"
         var known: JSONValue?
         do {
             known = try await get(path)
@@ -42,7 +43,7 @@ extension EngineClient {
         var body = Self.body(of: network)
         if let source = network.spec.configFrom {
             // The engine refuses a label together with `ConfigFrom`, so the settings are copied.
-            let settings = try await get("/networks/\(Self.escape(source))")
+            let settings = try await get("/networks/\(Percent.encode(source))")
             for key in ["IPAM", "Options", "Internal", "EnableIPv6"] { body[key] = settings[key] }
         }
         _ = try await post("/networks/create", body)
@@ -77,7 +78,7 @@ extension EngineClient {
             "Container": .string(container), "EndpointConfig": task.endpoint(on: network),
         ]
         do {
-            _ = try await post("/networks/\(Self.escape(network.name))/connect", body)
+            _ = try await post("/networks/\(Percent.encode(network.name))/connect", body)
         } catch {
             if !"\(error)".contains("already") { throw error }
         }
@@ -109,16 +110,13 @@ extension EngineClient {
 
     private func list(_ path: String, _ filters: JSONValue) async throws(EngineFault) -> [JSONValue]
     {
-        try await get(path + "filters=" + Self.escape(filters.description)).arrayValue ?? []
+        try await get(path + "filters=" + Percent.encode(filters.description)).arrayValue ?? []
     }
 
     /// The host ports of a task with the numbers that the engine has published for it.
     func publishedPorts(of task: SwarmTask) async throws(EngineFault) -> [PortConfig] {
         let name = task.status.container?.id ?? task.displayName
-        var container = try await get("/containers/\(Self.escape(name))/json")
-        if container["HostConfig"]?["NetworkMode"]?.stringValue?.hasPrefix("container:") == true {
-            container = try await get("/containers/\(PauseContainer.name(of: task.id))/json")
-        }
+        let container = try await get("/containers/\(Percent.encode(name))/json")
         return task.template.value.endpoint.ports.filter { $0.mode == .host }.compactMap { port in
             let bindings = container["NetworkSettings"]?["Ports"]?[port.engineKey]?.arrayValue ?? []
             let numbers = bindings.compactMap { $0["HostPort"]?.stringValue.flatMap { UInt32($0) } }

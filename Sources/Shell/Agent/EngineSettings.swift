@@ -47,7 +47,9 @@ package struct EngineSettings: Hashable, Sendable {
     package init() {}
 
     /// What a running dockerd's flags and `daemon.json` tell, before it has been asked anything.
-    package init(ofDockerdAt socket: String) { readProcess(named: "dockerd", at: socket) }
+    package init(ofDockerdAt socket: String) throws {
+        try readProcess(named: "dockerd", at: socket)
+    }
 
     /// Reads the answers to `/info` and `/version`.
     init(info: JSONValue, version: JSONValue) {
@@ -120,7 +122,10 @@ package struct EngineSettings: Hashable, Sendable {
     ///
     /// Returns the process id of dockerd, if that is the engine.
     @discardableResult
-    mutating func readProcess(named program: String, at socket: String) -> Int32? {
+    mutating func readProcess(
+        named program: String,
+        at socket: String
+    ) throws(EngineProblem) -> Int32? {
         let own = try? FileIdentity(path: "/proc/self/ns/net")
         let engines = (Processes.all ?? []).sorted().filter { pid in
             (try? FileIdentity(path: "/proc/\(pid)/ns/net")) == own
@@ -133,15 +138,25 @@ package struct EngineSettings: Hashable, Sendable {
         let words = ProcessWatch.command(of: pid)
         let name = Self.values(of: "--config-file", in: words).last ?? "/etc/docker/daemon.json"
         let path = "/proc/\(pid)/" + (name.hasPrefix("/") ? "root" : "cwd/") + name
-        let text = (try? TextFile.read(path: path, bytesMax: Self.fileBytesMax)) ?? ""
-        // dockerd accepts a byte order mark.
-        let file = try? JSONValue(parsing: String(text.unicodeScalars.drop { $0 == "\u{feff}" }))
-        take(flags: words, file: file ?? [:])
-        let containerd = root.ownPath(of: "/etc/containerd/config.toml")
-        take(
-            containerdFile: (try? TextFile.read(path: containerd, bytesMax: Self.fileBytesMax))
-                ?? ""
-        )
+        var file = name
+        do {
+            let text = try TextFile.text(ifAny: path, bytesMax: Self.fileBytesMax) ?? ""
+            // dockerd takes an empty file, and the last of two equal keys.
+            take(
+                flags: words,
+                file: text.allSatisfy(\.isWhitespace)
+                    ? [:] : try JSONValue(parsing: text, limits: .request)
+            )
+            file = "/etc/containerd/config.toml"
+            guard imageRoot == Self.containerdRoot else { return pid }
+            let containerd = try TextFile.text(
+                ifAny: root.ownPath(of: file),
+                bytesMax: Self.fileBytesMax
+            )
+            take(containerdFile: containerd ?? "")
+        } catch {
+            throw .settings(file: file, why: "\(error)")
+        }
         return pid
     }
 }

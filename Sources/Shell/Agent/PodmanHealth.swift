@@ -19,7 +19,7 @@ struct PodmanHealth {
         guard engine.isPodman, Self.isNeeded else { return }
         let container: ContainerSight?
         switch end {
-        case .container(let sight), .saw(let sight, _): container = sight
+        case .container(let sight): container = sight
         default: return
         }
         guard let container, case .running(_, let health) = container.state, health != .unchecked,

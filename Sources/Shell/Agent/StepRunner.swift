@@ -25,16 +25,14 @@ struct StepRunner: Sendable {
         _ task: SwarmTask?
     ) async throws -> Work.StepEnd {
         switch step {
-        case .look(let container, let pause):
-            return .saw(container: try await inspect(container), pause: try await inspect(pause))
+        case .look(let container): return .container(try await inspect(container))
         case .stop(let container, let grace):
-            return .container(try await engine.stop(container, graceSeconds: grace))
-        case .removePause(let container):
-            try await engine.removePause(container)
-            await engine.removeUnusedNetworks()
+            let sight = try await engine.stop(container, graceSeconds: grace)
+            // It may hold ports that the next task needs; the engine refuses if it has ended.
+            if let pause = sight?.pause { _ = try? await engine.post("/containers/\(pause)/kill") }
+            return .container(sight)
         case .removeContainer(let container):
             try await engine.remove(container)
-            try await engine.removeKeptPause(of: id)
             try await host.clear(id)
             await engine.removeUnusedNetworks()
         case .removeFiles: try await host.clear(id)

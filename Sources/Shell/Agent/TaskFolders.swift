@@ -57,19 +57,6 @@ package struct TaskFolders: Sendable {
         }
     }
 
-    /// Like `write`, but changes files that exist in place, since a container may have them mounted.
-    package func renew(_ files: [ContainerFile], for task: TaskID) throws {
-        guard names(in: folder(task)).count == files.count else {
-            _ = try write(files, for: task)
-            return
-        }
-        for (place, file) in files.enumerated() {
-            try ForeignFile.edit(.init(path: "\(folder(task))/\(place)")) { _ in
-                String(decoding: file.bytes, as: UTF8.self)
-            }
-        }
-    }
-
     /// Deletes what the files hold, but not the files: `docker cp` needs those of an ended container.
     package func empty(_ task: TaskID) throws {
         for name in names(in: folder(task)) { try MemoryFolder.empty("\(folder(task))/\(name)") }

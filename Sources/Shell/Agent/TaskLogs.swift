@@ -7,7 +7,7 @@ extension LogOptions {
     fileprivate var text: String {
         let limits = [("since", since), ("until", until), ("tail", tail)].filter { $0.1 != "" }
         return "?stdout=\(hasOutput)&stderr=\(hasErrors)&follow=\(follows)&timestamps=\(hasTimes)"
-            + limits.map { "&\($0.0)=\(EngineClient.escape($0.1))" }.joined()
+            + limits.map { "&\($0.0)=\(Percent.encode($0.1))" }.joined()
     }
 }
 
@@ -33,7 +33,7 @@ package struct TaskLog {
 
     init(_ engine: EngineClient, _ task: SwarmTask, _ query: LogOptions) async throws(EngineFault) {
         let id = task.status.container?.id ?? ""
-        let name = EngineClient.escape(id.isEmpty ? task.displayName : id)
+        let name = Percent.encode(id.isEmpty ? task.displayName : id)
         call = try await engine.open("GET", "/containers/\(name)/logs" + query.text).call
         isTerminal = task.template.value.spec.container?.hasTerminal ?? false
         follows = query.follows

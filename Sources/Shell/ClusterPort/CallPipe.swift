@@ -13,7 +13,7 @@ final class CallPipe: Sendable {
         var frames: Deque<CallFrame> = []
         var bytes = 0
         var isFull = false
-        /// The number of parts for which the other side has room.
+        /// The number of parts that may be written now.
         var credits = 0
         var end: Result<Void, CallFailure>?
         /// At most one reader and one writer.
@@ -109,6 +109,6 @@ final class CallPipe: Sendable {
 }
 
 extension CallFrame {
-    /// The node has room for one more part.
+    /// The node accepts the call.
     static let credit = CallFrame(.system, [])
 }

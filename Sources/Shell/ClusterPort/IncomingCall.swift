@@ -30,10 +30,7 @@ package final class IncomingCall: Sendable {
     /// The next part of a body; nil at its end.
     package func read() async throws -> [UInt8]? {
         let part = try await receive()
-        if part.isEmpty { return nil }
-        // Older managers wait for this. It must not wait behind a reply that they read after the body.
-        inbox.post(.write(token, NodeMessage.callFrame(.credit).frame) { _ in })
-        return part
+        return part.isEmpty ? nil : part
     }
 
     /// Sends a message of at most 1 MiB, which the manager reads as one part.

@@ -14,14 +14,13 @@ package import SwarmCore
 ///     read returns nil    <- empty `output`       finishReply
 ///
 /// Each side holds about 1 MiB at most: it stops reading the connection while its reader is slow,
-/// so that TCP holds the sender back. A node below `NodeLevel.resets` cannot, and reports room for
-/// each part with an empty `system` frame instead; all nodes send those, for managers of that age.
+/// so that TCP holds the sender back.
 /// One task may read while another one writes. The methods throw `CallFailure` and
 /// `CancellationError`.
 package final class NodeCall: Sendable {
     /// The largest part of a body or a reply.
     static let partBytes = 256 << 10
-    /// Parts that may wait for the socket, or at an older node, which ends a call with more unread.
+    /// Parts that may wait for the socket.
     private static let window = 3
 
     private let id: CallID

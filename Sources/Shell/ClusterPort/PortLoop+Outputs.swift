@@ -88,15 +88,13 @@ extension PortLoop {
         hooks.adopt(connection, status, node)
     }
 
-    /// Whether a node's report of room counts; the first one accepts the call.
+    /// Whether a node's credit counts: the first one accepts the call, and 0.4.0 sends more.
     private mutating func takesCredit(for id: CallID) -> Bool {
         guard let link = speaker, let pipe = calls[id]?.pipe else { return true }
         if link.body != nil { return false }
-        if dispatch.pausesReading(of: id) {
-            link.body = (pipe, 0)
-            link.stream.allowSlowPeer()
-            calls[id]?.link = link
-        }
+        link.body = (pipe, 0)
+        link.stream.allowSlowPeer()
+        calls[id]?.link = link
         return true
     }
 

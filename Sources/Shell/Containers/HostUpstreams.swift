@@ -32,8 +32,8 @@ package struct HostUpstreams: Sendable {
         if !engineServers.isEmpty {
             return engineServers.map { UpstreamChoice(SocketEndpoint(address: $0, port: 53)) }
         }
-        do throws(SystemError) {
-            return upstreams(SavedText.text(try TextFile.bytes(path: path, bytesMax: 1 << 20)))
+        do {
+            return upstreams(try SavedText.text(try TextFile.bytes(path: path, bytesMax: 1 << 20)))
         } catch {
             logger.warning(
                 "cannot read the host's resolv.conf",

@@ -33,6 +33,7 @@ package struct SandboxFiles: ~Copyable {
                 found = try fitResolvConf(path, of: sandbox, defaults)
             }
             if let path = wanted.hosts {
+                _ = try Self.text(path, of: sandbox)
                 try fit(path, as: "hosts", usual: "/etc/hosts", of: sandbox) { original in
                     HostsFile.text(
                         original,
@@ -42,7 +43,7 @@ package struct SandboxFiles: ~Copyable {
                 }
                 found = found ?? FoundSettings()
                 found?.hosts = ExtraHosts(
-                    Self.text(path, of: sandbox) ?? "",
+                    try Self.text(path, of: sandbox) ?? "",
                     besides: wanted.addresses
                 )
             }
@@ -88,11 +89,12 @@ package struct SandboxFiles: ~Copyable {
             defaults: defaults,
             hostServers: Set(host)
         )
-        let current = Self.text(path, of: sandbox) ?? ""
-        let first = files.has(path) ? files.original(of: path).map { SavedText.text($0) } : current
+        let current = try Self.text(path, of: sandbox) ?? ""
+        let first =
+            files.has(path) ? files.original(of: path).flatMap { try? SavedText.text($0) } : current
         circumstances.history = ServerHistory(
             original: first ?? "",
-            written: files.written(to: path).map { SavedText.text($0) },
+            written: files.written(to: path).flatMap { try? SavedText.text($0) },
             current: current,
             host: host
         )
@@ -109,7 +111,7 @@ package struct SandboxFiles: ~Copyable {
         try fit(path, as: "resolv.conf", usual: "/etc/resolv.conf", of: sandbox) { original in
             ResolvConfRewrite(original, circumstances).text
         }
-        let original = files.original(of: path).map { SavedText.text($0) }
+        let original = files.original(of: path).flatMap { try? SavedText.text($0) }
         let rewrite = ResolvConfRewrite(original, circumstances)
         for warning in rewrite.warnings {
             logger.warning(
@@ -122,9 +124,15 @@ package struct SandboxFiles: ~Copyable {
         return found
     }
 
-    private static func text(_ path: String, of sandbox: Sandbox) -> String? {
-        (try? ForeignFile.read(.init(path: path, root: sandbox.files.root))).map {
-            SavedText.text($0)
+    /// Nil if the file cannot be read, which its rewrite reports.
+    private static func text(_ path: String, of sandbox: Sandbox) throws(FileProblem) -> String? {
+        guard let bytes = try? ForeignFile.read(.init(path: path, root: sandbox.files.root)) else {
+            return nil
+        }
+        do {
+            return try SavedText.text(bytes)
+        } catch {
+            throw FileProblem(path, "it has zero bytes, as UTF-16 has", "save it as UTF-8")
         }
     }
 
@@ -133,7 +141,7 @@ package struct SandboxFiles: ~Copyable {
         var hasher = Hasher()
         hasher.combine(hostServers())
         for path in sandbox.files.paths {
-            guard let text = text(path, of: sandbox) else { return nil }
+            guard let text = try? text(path, of: sandbox) else { return nil }
             hasher.combine(text)
         }
         return hasher.finalize()
@@ -159,7 +167,7 @@ package struct SandboxFiles: ~Copyable {
         }
         do throws(SystemError) {
             let outcome = try files.rewrite(place) { original in
-                Array(text(original.map { SavedText.text($0) }).utf8)
+                Array(text(original.flatMap { try? SavedText.text($0) }).utf8)
             }
             if outcome == .edited {
                 warnOfEdit(["sandbox": "\(sandbox.name)", "file": "\(path)"])
@@ -198,12 +206,11 @@ package struct SandboxFiles: ~Copyable {
     package static func hostServers() -> [IPAddress] {
         var servers: [IPAddress] = []
         for path in ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"] {
-            guard let bytes = try? TextFile.bytes(path: path, bytesMax: 1 << 20) else {
-                continue
-            }
+            // `HostUpstreams` reports a file that cannot be read.
+            guard let text = try? TextFile.text(ifAny: path, bytesMax: 1 << 20) else { continue }
             servers.append(
                 contentsOf:
-                    ResolvConf(SavedText.text(bytes)).nameServers.map { $0.endpoint.address }
+                    ResolvConf(text).nameServers.map { $0.endpoint.address }
             )
         }
         return servers

@@ -1,3 +1,4 @@
+import Base
 package import JSONWire
 
 /// One HTTP request as a handler receives it.
@@ -70,8 +71,8 @@ package struct APIRequest: Sendable, Hashable {
     /// The target in origin form, with all characters escaped except unreserved ones (RFC 3986
     /// §2.3).
     package var target: String {
-        let pairs = query.map { "\(Self.encode($0.name))=\(Self.encode($0.value))" }
-        return "/" + path.map { Self.encode($0) }.joined(separator: "/")
+        let pairs = query.map { "\(Percent.encode($0.name))=\(Percent.encode($0.value))" }
+        return "/" + path.map { Percent.encode($0) }.joined(separator: "/")
             + (pairs.isEmpty ? "" : "?" + pairs.joined(separator: "&"))
     }
 
@@ -96,22 +97,6 @@ package struct APIRequest: Sendable, Hashable {
         case let byte? where (97...102).contains(byte | 0x20): (byte | 0x20) - 87
         default: nil
         }
-    }
-
-    private static func encode(_ text: String) -> String {
-        var out = ""
-        for byte in text.utf8 {
-            switch byte {
-            case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
-                UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "-"), UInt8(ascii: "_"),
-                UInt8(ascii: "."), UInt8(ascii: "~"):
-                out.unicodeScalars.append(UnicodeScalar(byte))
-            default:
-                let digits = String(byte, radix: 16, uppercase: true)
-                out += "%" + (digits.count < 2 ? "0" : "") + digits
-            }
-        }
-        return out
     }
 }
 

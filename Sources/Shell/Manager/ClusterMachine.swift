@@ -8,6 +8,7 @@ package struct ClusterMachine: StateMachine {
     package static var holdsSecrets: Bool { true }
 
     package private(set) var store = ClusterStore()
+    package private(set) var needsSnapshot = false
 
     package init() {}
 
@@ -21,6 +22,9 @@ package struct ClusterMachine: StateMachine {
         do throws(Halt) {
             let batch = try CommandBatch.read(command)
             let stamp = Stamp(version: Version(index), time: batch.time)
+            // The entry that creates a swarm has no log before it.
+            let before = store.state.cluster == nil ? .newest : store.state.rulesVersion
+            defer { needsSnapshot = before < .newest && store.state.rulesVersion == .newest }
             return try store.apply(batch.commands, of: batch.request, at: stamp).wireBytes
         } catch {
             throw MachineHalt("\(error)")

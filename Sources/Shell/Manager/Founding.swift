@@ -1,3 +1,4 @@
+import Base
 import ClusterWire
 import LinuxSystem
 import OpenSSL
@@ -90,15 +91,13 @@ package struct Founding: Sendable {
         var ingress = NetworkSpec(name: "ingress")
         ingress.driver = Driver(name: "overlay")
         ingress.isIngress = true
-        commands =
-            [
-                .createCluster(new),
-                .createNode(node, spec, issued, .manager),
-                .setManager(node, ManagerStatus(raftID: raftID, address: choices.address)),
-                .createNetwork(ids.next(), ingress),
-            ]
-            // An import goes on at once, and cannot wait for the leader to do that.
-            + (choices.root == nil ? [] : [.raiseRules(.newest)])
+        commands = [
+            .createCluster(new),
+            .createNode(node, spec, issued, .manager),
+            .setManager(node, ManagerStatus(raftID: raftID, address: choices.address)),
+            .raiseRules(.newest),
+            .createNetwork(ids.next(), ingress),
+        ]
     }
 
     /// The keys and their clock, which counts on with each key.
@@ -161,10 +160,7 @@ extension RootCA {
         self.init()
         self.certificate = certificate
         self.key = key
-        let digits = SHA256.hash(certificate.span).map { byte in
-            (byte < 16 ? "0" : "") + String(byte, radix: 16)
-        }
-        certificateHash = "sha256:" + digits.joined()
+        certificateHash = "sha256:" + SHA256.hash(certificate.span).hexadecimal()
         self = renewed(worker: true, manager: true)
     }
 

@@ -8,11 +8,10 @@ extension RootCA {
     /// Begins to replace the root; from now on the new one signs certificates.
     ///
     /// `given`: a certificate and its key as PEM text; both are empty for a new root. `now` is in
-    /// seconds since 1970. `isConfirmed`: whether nodes have to report their new certificates.
+    /// seconds since 1970.
     package mutating func beginRotation(
         to given: [UInt8],
         key: [UInt8],
-        isConfirmed: Bool = false,
         at now: Int64
     ) throws(RootFault) {
         do {
@@ -37,7 +36,7 @@ extension RootCA {
             let chain = try OpenSSL.Certificate.all(pem: trial.pem() + new.crossSigned)
             try chain[0].check(under: old.certificate, through: chain[1])
             try chain[0].check(under: authority.certificate)
-            if isConfirmed { new.publicKey = authority.certificate.publicKeyBytes }
+            new.publicKey = authority.certificate.publicKeyBytes
             rotation = new
         } catch let fault as RootFault {
             throw fault

@@ -154,16 +154,7 @@ extension UpstreamReply {
     ///
     /// Uses binary search, because an upstream may send thousands of records with as many names.
     private static func holdsTTL(_ part: Range<Int>, _ records: [ReplyWalker.Record]) -> Bool {
-        var low = 0
-        var high = records.count
-        while low < high {
-            let middle = (low + high) / 2
-            if records[middle].ttlAt + 4 <= part.lowerBound {
-                low = middle + 1
-            } else {
-                high = middle
-            }
-        }
+        let low = records.partitioningIndex { $0.ttlAt + 4 > part.lowerBound }
         return low < records.count && records[low].ttlAt < part.upperBound
     }
 

@@ -63,7 +63,7 @@ package struct SwarmFolder: Sendable {
         }
         let document: JSONValue
         do {
-            document = try JSONValue(parsing: bytes)
+            document = try JSONValue(file: bytes)
         } catch {
             throw Damaged(
                 complaint: Complaint("\(file): \(error)", fix: "restore it from a backup")
@@ -159,9 +159,11 @@ package struct SwarmFolder: Sendable {
     }
 
     /// The subnet that the gateway bridge had last; nil if none is stored.
-    package var gatewaySubnet: CIDR? {
-        let text = try? TextFile.read(path: path + "/gateway", bytesMax: 64)
-        return text?.split(separator: "\n").first.flatMap { CIDR(String($0)) }
+    package func gatewaySubnet() throws -> CIDR? {
+        try TextFile.text(ifAny: path + "/gateway", bytesMax: 64)?.split(
+            whereSeparator: \.isNewline
+        )
+        .first.flatMap { CIDR(String($0)) }
     }
 
     package func write(gatewaySubnet subnet: CIDR) throws {
@@ -169,9 +171,11 @@ package struct SwarmFolder: Sendable {
     }
 
     /// The node's private and public WireGuard key; empty if none are stored.
-    package var wireGuardKeys: [String] {
-        let text = try? TextFile.read(path: path + "/wireguard", bytesMax: 256)
-        return text?.split(separator: "\n").map { String($0) } ?? []
+    package func wireGuardKeys() throws -> [String] {
+        try TextFile.text(ifAny: path + "/wireguard", bytesMax: 256)?.split(
+            whereSeparator: \.isNewline
+        )
+        .map { String($0) } ?? []
     }
 
     package func write(wireGuardKeys keys: [String]) throws {
@@ -229,7 +233,7 @@ package struct SwarmFolder: Sendable {
 
     /// Nil unless the bytes are a member in a known format.
     package static func member(from bytes: [UInt8]) -> Member? {
-        guard let document = try? JSONValue(parsing: bytes),
+        guard let document = try? JSONValue(file: bytes),
             document["format"]?.intValue.map({ $0 <= format }) == true
         else { return nil }
         return member(document)

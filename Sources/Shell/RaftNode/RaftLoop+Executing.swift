@@ -166,6 +166,7 @@ extension RaftLoop {
             guard case .command(let command) = entry.content else { continue }
             do throws(MachineHalt) {
                 keep(try machine.apply(command, at: entry.index.raw), of: entry.index)
+                if machine.needsSnapshot { bytesSinceSnapshot = settings.snapshotBytes }
             } catch {
                 failure = .halted(at: entry.index, error)
                 isStopping = true

@@ -1,3 +1,5 @@
+import Base
+
 extension DecodedOption {
     /// The option as text: its mnemonic or number, and its data.
     var text: String {
@@ -24,7 +26,7 @@ extension DecodedOption {
     }
 
     private var hexadecimal: String {
-        data.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+        data.hexadecimal()
     }
 
     /// Makes untrusted text safe for a terminal: every byte that is not printable ASCII becomes a

@@ -111,7 +111,7 @@ struct ZoneLexer {
         while at < bytes.count && !bytes[at].endsLine { try advance() }
     }
 
-    /// Skips a byte-order mark at the start of a line; concatenated files contain several.
+    /// Skips a byte-order mark at the start of a later line; concatenated files contain several.
     private mutating func takeMark() -> Bool {
         guard at == lineStart, bytes[at...].starts(with: SavedText.mark) else { return false }
         at += SavedText.mark.count

@@ -91,7 +91,12 @@ package enum ZoneText {
             let reason = ZoneTextFault.fileBytes(have: text.count, limit: fileBytesMax)
             throw ZoneTextError(file: file, line: 1, reason: reason)
         }
-        var lexer = ZoneLexer(SavedText.utf8(text), file: file)
+        var lexer: ZoneLexer
+        do {
+            lexer = ZoneLexer(try SavedText.utf8(text), file: file)
+        } catch {
+            throw ZoneTextError(file: file, line: 1, reason: .encoding(error))
+        }
         while let entry = try lexer.next() {
             let included: (path: String, text: [UInt8])
             let outer = reader.scope

@@ -25,6 +25,7 @@ package struct ZoneTextError: Error, Hashable, Sendable, CustomStringConvertible
 package enum ZoneTextFault: Error, Hashable, Sendable {
     /// The file is larger than `ZoneText.fileBytesMax`.
     case fileBytes(have: Int, limit: Int)
+    case encoding(SavedText.Unmarked)
     case lineBytes(limit: Int)
     /// One record, without comments and line ends, exceeds the limit.
     case recordBytes(limit: Int)
@@ -103,6 +104,7 @@ extension ZoneTextFault: CustomStringConvertible {
     package var description: String {
         switch self {
         case .fileBytes, .lineBytes, .recordBytes, .records, .strings, .includes: limitText
+        case .encoding(let fault): "\(fault)"
         case .controlByte(let byte): "byte \(byte) is a control character; remove it"
         case .parenthesis: "unmatched parenthesis; close it or remove it"
         case .quote: "unmatched quotation mark; close it or write \\\""

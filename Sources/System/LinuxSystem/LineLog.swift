@@ -1,3 +1,4 @@
+import Base
 import Glibc
 
 /// A log file that survives `kill -9` and power loss.
@@ -124,9 +125,7 @@ package struct LineLog: ~Copyable {
     }
 
     private static func line(_ payload: [UInt8]) -> [UInt8] {
-        let digits = String(CRC32C.of(payload[...]), radix: 16)
-        let padded = String(repeating: "0", count: 8 - digits.count) + digits
-        return Array(padded.utf8) + [0x20] + payload + [0x0a]
+        Array(CRC32.of(payload.span).hexadecimal(digits: 8).utf8) + [0x20] + payload + [0x0a]
     }
 
     private struct Scan {
@@ -147,7 +146,7 @@ package struct LineLog: ~Copyable {
             let good =
                 line.count >= 9 && line[line.startIndex + 8] == 0x20
                 && UInt32(String(decoding: line.prefix(8), as: UTF8.self), radix: 16)
-                    == CRC32C.of(line.dropFirst(9))
+                    == CRC32.of(line.span.extracting(9...))
             if good && sawBad {
                 scan.isDamagedInside = true
                 return scan
@@ -161,22 +160,5 @@ package struct LineLog: ~Copyable {
             at = end + 1
         }
         return scan
-    }
-}
-
-/// The Castagnoli checksum (RFC 3720 appendix B.4).
-enum CRC32C {
-    static func of(_ bytes: ArraySlice<UInt8>) -> UInt32 {
-        var crc = UInt32.max
-        for byte in bytes {
-            crc = table[Int(UInt8(truncatingIfNeeded: crc) ^ byte)] ^ (crc >> 8)
-        }
-        return ~crc
-    }
-
-    private static let table: [UInt32] = (0..<256).map { index in
-        (0..<8).reduce(UInt32(index)) { crc, _ in
-            crc & 1 == 1 ? (crc >> 1) ^ 0x82f6_3b78 : crc >> 1
-        }
     }
 }

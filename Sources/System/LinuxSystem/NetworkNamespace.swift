@@ -127,11 +127,6 @@ package enum ProcessWatch {
         return (line ?? "").split(separator: "\0").map { String($0) }
     }
 
-    /// Kills a process if it runs this program; a reused pid belongs to another one.
-    package static func kill(pid: Int32, running program: String) {
-        if pid > 0, command(of: pid).first == program { Glibc.kill(pid, SIGKILL) }
-    }
-
     /// Clock ticks after boot at which the process started (proc(5), field 22 of `stat`).
     package static func startTime(pid: Int32) throws(SystemError) -> UInt64 {
         let text = try TextFile.read(path: "/proc/\(pid)/stat", bytesMax: 4096)

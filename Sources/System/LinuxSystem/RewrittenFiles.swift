@@ -1,3 +1,4 @@
+import Base
 import Glibc
 
 /// Files of other programs that were rewritten in place, with their original content.
@@ -234,14 +235,14 @@ package struct RewrittenFiles: ~Copyable {
         ]
         let body = parts.flatMap { $0 ?? [] }
         let lengths = parts.map { $0.map { String($0.count) } ?? "-" }.joined(separator: " ")
-        return Array("waggle-file 1 \(CRC32C.of(body[...])) \(lengths)\n".utf8) + body
+        return Array("waggle-file 1 \(CRC32.of(body.span)) \(lengths)\n".utf8) + body
     }
 
     private static func record(_ bytes: [UInt8], number: Int) -> Record? {
         guard let end = bytes.firstIndex(of: 0x0a) else { return nil }
         let words = String(decoding: bytes[..<end], as: UTF8.self).split(separator: " ")
         guard words.count == 7, words[0] == "waggle-file", words[1] == "1",
-            UInt32(words[2]) == CRC32C.of(bytes[(end + 1)...])
+            UInt32(words[2]) == CRC32.of(bytes.span.extracting((end + 1)...))
         else { return nil }
         var at = end + 1
         var parts: [[UInt8]?] = []

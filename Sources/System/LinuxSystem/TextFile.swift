@@ -1,3 +1,4 @@
+import Base
 import Glibc
 
 /// Reads small files completely.
@@ -36,6 +37,25 @@ package enum TextFile {
             bytes += chunk[..<count]
             if bytes.count > bytesMax { throw SystemError("read \(path)", code: EFBIG) }
         }
+    }
+
+    /// The content of a file that need not exist; nil if it does not.
+    ///
+    /// A file that cannot be read is an error, and never counts as empty.
+    package static func bytes(ifAny path: String, bytesMax: Int) throws(SystemError) -> [UInt8]? {
+        do {
+            return try bytes(path: path, bytesMax: bytesMax)
+        } catch {
+            if error.isNoSuchFile { return nil }
+            throw error
+        }
+    }
+
+    /// The text of a file that people may edit, and that need not exist; nil if it does not.
+    ///
+    /// Throws: `SystemError` and `SavedText.Unmarked`.
+    package static func text(ifAny path: String, bytesMax: Int) throws -> String? {
+        try bytes(ifAny: path, bytesMax: bytesMax).map(SavedText.text)
     }
 
     /// The file as text; invalid UTF-8 becomes replacement characters.

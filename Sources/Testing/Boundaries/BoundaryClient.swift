@@ -164,6 +164,6 @@ package struct BoundaryClient {
 
     /// A request's head has room for the start of a huge text.
     private static func escaped(_ text: String) -> String {
-        text.utf8.prefix(4_000).map { "%" + ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+        text.utf8.prefix(4_000).map { "%" + $0.hexadecimal(digits: 2) }.joined()
     }
 }

@@ -18,7 +18,7 @@ private func checkDocument(_ bytes: [UInt8]) {
     } catch {
         invariant(error.line >= 1 && error.column >= 1, "a place: \(error)")
         // Columns count bytes of UTF-8, also in a document that came as UTF-16.
-        invariant(error.line + error.column <= SavedText.utf8(bytes).count + 2, "inside: \(error)")
+        invariant(error.line + error.column <= bytes.count + 2, "inside: \(error)")
         return
     }
     let written = value.bytes

@@ -51,7 +51,7 @@ private func check(_ record: ZoneRecord) {
     }
     // RFC 3597 §5: every record can be written without knowing its type, within Waggle's limit.
     if record.data.count > 255 { return }
-    let digits = record.data.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+    let digits = record.data.hexadecimal()
     let owner = record.owner.isRoot ? "." : "\(record.owner)."
     let generic =
         "\(owner) \(record.ttl) IN TYPE\(record.type.code) \\# \(record.data.count) \(digits)"

@@ -57,23 +57,6 @@ extension ManagerImage {
 }
 
 extension ModelSwarm {
-    /// A swarm whose nodes have this version.
-    package static func current(_ names: [String] = ["a", "b", "c"]) throws -> ModelSwarm {
-        var swarm = try testSwarm(nodes: names)
-        for name in names { try swarm.describe(name) { $0.level = .current } }
-        return swarm
-    }
-
-    /// Lets the swarm go by the newest rules.
-    package mutating func raiseRules() throws {
-        _ = try propose([
-            .setManager(
-                try #require(node.id),
-                ManagerStatus(raftID: RaftID(1), address: "10.77.0.1:2377")
-            ), .raiseRules(.newest),
-        ])
-    }
-
     /// The id of the node with this name.
     package func id(_ name: String) throws -> NodeID {
         try #require(state.nodes(named: name).first).id
@@ -82,11 +65,6 @@ extension ModelSwarm {
     /// Changes what a node says about itself.
     package mutating func describe(_ name: String, _ edit: (inout NodeDescription) -> Void) throws {
         var description = try #require(state.node(id(name))?.description)
-        description.engine = description.engine ?? .init()
-        description.engine?.plugins = []
-        var plugin = NodeDescription.Plugin()
-        (plugin.kind, plugin.name) = ("Network", "overlay")
-        description.engine?.plugins = [plugin]
         edit(&description)
         _ = try propose([.describeNode(id(name), description)])
     }

@@ -34,7 +34,7 @@ package struct ModelSwarm: ~Copyable {
     /// The first node is the manager that answers; all are ready.
     package init(nodes names: [String] = ["node-a"], start: Timestamp) throws {
         var generator = IDGenerator(seed: 7)
-        var store = ClusterStore()
+        var store = ClusterStore(.new)
         var new = NewCluster(id: generator.next())
         new.rootCA.workerToken = "SWMTKN-1-worker"
         new.rootCA.managerToken = "SWMTKN-1-manager"
@@ -91,6 +91,13 @@ package struct ModelSwarm: ~Copyable {
         spec.desiredRole = place == 0 ? .manager : .worker
         var description = NodeDescription()
         description.hostname = name
+        description.engine = .init()
+        description.engine?.plugins = ["bridge", "host", "overlay"].map { name in
+            var plugin = NodeDescription.Plugin()
+            (plugin.kind, plugin.name) = ("Network", name)
+            return plugin
+        }
+        description.level = .current
         var platform = Platform()
         platform.architecture = "x86_64"
         platform.os = "linux"
@@ -142,6 +149,10 @@ package struct ModelSwarm: ~Copyable {
             now = Moment(nanoseconds: now.nanoseconds + Self.step)
             let reports = self.reports
             if !reports.isEmpty { _ = try apply(reports, at: time) }
+            // No node has a volume.
+            if let survey = state.awaitedSurvey {
+                _ = try apply([.changeVolumes(survey)], at: time)
+            }
             if nextBeat <= now {
                 nextBeat = Moment(nanoseconds: now.nanoseconds + Self.beat)
                 for node in state.allNodes { leader.handle(.received(node.id), at: now) }

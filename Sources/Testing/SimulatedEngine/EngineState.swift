@@ -1,3 +1,4 @@
+import Base
 package import JSONWire
 import NIOCore
 
@@ -143,8 +144,7 @@ package struct EngineState {
     @discardableResult
     package mutating func create(_ name: String, _ body: JSONValue) -> String {
         count += 1
-        let digits = String(count, radix: 16)
-        let id = String(repeating: "0", count: 64 - digits.count) + digits
+        let id = count.hexadecimal(digits: 64)
         var container = Container(id: id, name: name.isEmpty ? "c\(count)" : name, body: body)
         if body["Healthcheck"] != nil { container.health = "starting" }
         containers[id] = container

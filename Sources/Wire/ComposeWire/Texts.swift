@@ -37,15 +37,6 @@ extension String {
 
     /// Without needless slashes.
     var asPath: String { "/" + split(separator: "/").joined(separator: "/") }
-
-    /// The whole seconds of a duration as Go prints it, such as `1h2m3.5s`.
-    var seconds: Int {
-        let units: [Substring: Int] = ["h": 3_600, "m": 60, "s": 1]
-        let numbers = split(whereSeparator: \.isLetter).map {
-            Int(Int32($0.prefix(while: \.isNumber)) ?? 0)
-        }
-        return zip(numbers, split { !$0.isLetter }).reduce(0) { $0 + $1.0 * (units[$1.1] ?? 0) }
-    }
 }
 
 extension Character {

@@ -22,23 +22,4 @@ enum ClientTime {
         let (sum, overflows) = whole.addingReportingOverflow(fraction)
         return isTooLarge || overflows ? nil : Timestamp(nanoseconds: sum)
     }
-
-    /// A duration of Go, such as `1h30m`; at most 100 years.
-    static func duration(_ text: String) -> Duration? {
-        let units: [(name: String, seconds: Int64)] = [("h", 3600), ("m", 60), ("s", 1)]
-        var rest = text[...]
-        var total: Int64 = 0
-        guard !rest.isEmpty else { return nil }
-        while !rest.isEmpty {
-            let digits = rest.prefix { $0.isASCII && $0.isNumber }
-            rest = rest.dropFirst(digits.count)
-            guard let number = Int64(digits), number <= 876_000 * 3600,
-                let unit = units.first(where: { rest.hasPrefix($0.name) })
-            else { return nil }
-            rest = rest.dropFirst(unit.name.count)
-            total += number * unit.seconds
-            if total > 876_000 * 3600 { return nil }
-        }
-        return .seconds(total)
-    }
 }

@@ -9,7 +9,7 @@ package struct ContainerList: Sendable {
     /// The query for the engine.
     package private(set) var query: [(name: String, value: String)]
     private let filters: Filters
-    /// The engine's own limit would count pause containers.
+    /// The engine's own limit would count containers that this node's filters leave out.
     private let limit: Int
     private let includesStopped: Bool
     /// The tasks that stand for replicas, if labels are filtered here.
@@ -96,23 +96,15 @@ package struct ContainerList: Sendable {
 
     /// The reply for the engine's list.
     ///
-    /// `pauses`: listed pause containers. `exposed`: the ports of images, by their ids.
+    /// `exposed`: the ports of images, by their ids.
     package func reply(
         _ listed: [JSONValue],
         _ containers: LocalContainers,
-        pauses: [JSONValue],
         exposed: [String: [String]]
     ) -> JSONValue {
-        // Unordered: the result is a dictionary.
-        let keys = pauses.flatMap { pause in
-            let names = pause["Names"].texts.map { String($0.dropFirst()) }
-            return (names + [pause["Id"]?.stringValue ?? ""]).map { ($0, pause) }
-        }
-        let byID = Dictionary(keys) { first, _ in first }
-        let described = listed.filter { !LocalContainers.isPause($0) }.compactMap { container in
+        let described = listed.compactMap { container in
             let shown = containers.describe(
                 listed: container,
-                pause: containers.pause(of: container).flatMap { byID[$0] },
                 exposed: exposed[container["ImageID"]?.stringValue ?? ""] ?? []
             )
             return admitsLabels(of: shown, container) ? Optional(shown) : .none

@@ -4,29 +4,29 @@ package import Node
 import Overlay
 import SwarmCore
 
-/// The network namespace of a standalone container, as the engine describes the container that has it.
+/// The network namespace of a standalone container, as the engine describes it.
 package struct ContainerNamespace: Sendable {
-    let owner: JSONValue
+    private let container: JSONValue
     /// The user's part of `HostConfig`.
     package let settings: JSONValue
 
-    /// `owner`: the user's container or its `PauseContainer`, from a list or inspected.
-    package init(_ owner: JSONValue) {
-        self.owner = owner
-        settings = Self.settings(ofPause: owner) ?? GateLabel.restore(owner)["HostConfig"] ?? [:]
+    /// `container`: from a list, or inspected.
+    package init(_ container: JSONValue) {
+        self.container = container
+        settings = GateLabel.restore(container)["HostConfig"] ?? [:]
     }
 
     /// The engine's own networks that it is on, with their settings.
     var networks: [JSONMember] {
-        (owner["NetworkSettings"]?["Networks"]?.objectValue ?? []).filter { $0.key != "none" }
+        (container["NetworkSettings"]?["Networks"]?.objectValue ?? []).filter { $0.key != "none" }
     }
 
     /// What the container needs of its node, without the ports that are still to be chosen.
     ///
-    /// `container`: inspected. `isJoining`: whether it is about to join a network of the engine.
-    package func setup(of container: JSONValue, isJoining: Bool) -> StandaloneContainer.Setup {
+    /// It has to be inspected. `isJoining`: whether it is about to join a network of the engine.
+    package func setup(isJoining: Bool) -> StandaloneContainer.Setup {
         var setup = StandaloneContainer.Setup()
-        let config = owner["Config"]
+        let config = container["Config"]
         setup.name = String(container["Name"]?.stringValue?.drop { $0 == "/" } ?? "")
         setup.hostname = [config?["Hostname"], config?["Domainname"]]
             .compactMap { $0?.stringValue }.filter { $0 != "" }.joined(separator: ".")
@@ -36,11 +36,10 @@ package struct ContainerNamespace: Sendable {
         setup.interfaceSettings = (settings["Sysctls"]?.objectValue ?? []).compactMap {
             KernelSetting(interfaceSysctl: $0.key, $0.value.stringValue ?? "")
         }
-        let exposed = [config, container["Config"]].flatMap { ($0?["ExposedPorts"]).keys }
-        setup.exposed = Set(exposed).sorted()
+        setup.exposed = (config?["ExposedPorts"]).keys.sorted()
         let isRouted = isJoining || networks.contains { $0.value["Gateway"].isSet }
         setup.engineNetworks = isRouted ? .routed : networks.isEmpty ? .absent : .closed
-        let hasOwnFile = owner["Id"] == container["Id"] && GateLabel(of: container) == nil
+        let hasOwnFile = GateLabel(of: container) == nil
         // Such a file has to be dockerd's again before it starts its resolver; other containers keep
         // their upstreams until that answers.
         setup.hasEngineResolver =

@@ -148,7 +148,6 @@ struct FileRoutes {
                 example: "rolling"
             )
         }
-        try call.review.checkVersions(of: state.managers, for: FileRevisions.updateLabel)
     }
 }
 

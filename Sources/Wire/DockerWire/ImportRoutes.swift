@@ -13,9 +13,6 @@ struct ImportRoutes {
         let fields = try call.request.object()
         if step == "swarm" { return .order(.start(try importedSwarm(fields))) }
         try call.node.checkWriter()
-        guard state.rulesVersion >= .imports else {
-            throw DockerFault(409, "upgrade Waggle on all managers first")
-        }
         switch step {
         case "settings": return try importSettings(fields)
         case "nodes":
@@ -80,8 +77,7 @@ struct ImportRoutes {
         }
         // One that Waggle would refuse is of no use for a rollback.
         let previous =
-            state.rulesVersion >= .volumes
-            ? try fields.fields("PreviousSpec").flatMap { try? call.serviceSpec($0) } : nil
+            try fields.fields("PreviousSpec").flatMap { try? call.serviceSpec($0) }
         return try call.createService(spec, registryAuth: auth == "" ? nil : auth) { id in
             [.resumeService(id, tasks, ports: ports)]
                 + (previous.map { [.setPreviousSpec(id, $0)] } ?? [])

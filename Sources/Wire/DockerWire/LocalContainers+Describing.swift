@@ -19,33 +19,28 @@ extension LocalContainers {
         record(of: container) != nil || task(of: container).map { !assignment.isOnHost($0) } == true
     }
 
-    /// An entry of `docker system df`.
-    private static func describe(used container: JSONValue) -> JSONValue? {
-        isPause(container) ? nil : container.restored
-    }
-
     /// The reply to `docker system df`; API 1.52 has moved its containers to `ContainerUsage`.
     package static func describe(usage: JSONValue) -> JSONValue {
         var usage = usage
         if let all = usage["Containers"]?.arrayValue {
-            usage["Containers"] = .array(all.compactMap(describe(used:)))
+            usage["Containers"] = .array(all.map(\.restored))
         }
         if let all = usage["ContainerUsage"]?["Items"]?.arrayValue {
-            usage["ContainerUsage"]?["Items"] = .array(all.compactMap(describe(used:)))
+            usage["ContainerUsage"]?["Items"] = .array(all.map(\.restored))
         }
         return usage
     }
 
     /// An entry of `docker ps`; `exposed`: the ports of its image.
-    func describe(listed container: JSONValue, pause: JSONValue?, exposed: [String]) -> JSONValue {
+    func describe(listed container: JSONValue, exposed: [String]) -> JSONValue {
         var container = container.restored
         let state = container["State"]?.stringValue ?? ""
         let isRunning = ["running", "paused"].contains(state)
-        guard var own = description(of: container, pause: pause, isRunning: isRunning) else {
+        guard var own = description(of: container, isRunning: isRunning) else {
             return container
         }
         own.ports?.exposed += exposed
-        let ports = own.ports?.listed ?? (pause ?? container)["Ports"]
+        let ports = own.ports?.listed ?? container["Ports"]
         container["Ports"] = isRunning ? ports : []
         for label in own.labels { container["Labels"]?[label.key] = label.value }
         container["NetworkSettings"] = ["Networks": .object(own.networks)]
@@ -53,16 +48,16 @@ extension LocalContainers {
         return container
     }
 
-    /// The reply to `docker inspect`; `pause`: inspected too.
-    package func describe(inspected container: JSONValue, pause: JSONValue?) -> JSONValue {
+    /// The reply to `docker inspect`.
+    package func describe(inspected container: JSONValue) -> JSONValue {
         var container = container.restored
         let isRunning = container["State"]?["Running"] == true
-        guard var own = description(of: container, pause: pause, isRunning: isRunning) else {
+        guard var own = description(of: container, isRunning: isRunning) else {
             return container
         }
         var (config, host) = (container["Config"] ?? [:], container["HostConfig"] ?? [:])
-        var settings = (pause ?? container)["NetworkSettings"] ?? [:]
-        let exposed = [config, pause?["Config"]].flatMap { ($0?["ExposedPorts"]).keys }
+        var settings = container["NetworkSettings"] ?? [:]
+        let exposed = config["ExposedPorts"].keys
         own.ports?.exposed += exposed
         let all = own.ports ?? ContainerPorts(exposed: exposed)
         if all.exposedJSON != [:] { config["ExposedPorts"] = all.exposedJSON }
@@ -74,7 +69,7 @@ extension LocalContainers {
         container["Config"] = config
         container["HostConfig"] = host
         container["NetworkSettings"] = settings
-        return withSettings(of: pause, container)
+        return container
     }
 
     func record(of container: JSONValue) -> StandaloneContainer? {
@@ -94,7 +89,6 @@ extension LocalContainers {
 
     private func description(
         of container: JSONValue,
-        pause: JSONValue?,
         isRunning: Bool
     ) -> Description? {
         let id = container["Id"]?.stringValue ?? ""
@@ -120,7 +114,7 @@ extension LocalContainers {
                     of: task.id
                 )
                 endpoint["DNSNames"] = Self.names([task.displayName, Self.short(id), hostname])
-                let local = (pause ?? container)["NetworkSettings"]?["Networks"]?[name]
+                let local = container["NetworkSettings"]?["Networks"]?[name]
                 own.networks.append(
                     JSONMember(name, assignment.isOnHost(task) ? endpoint : local ?? endpoint)
                 )
@@ -128,7 +122,7 @@ extension LocalContainers {
         } else if let record = standalone[id] {
             own = description(
                 of: record,
-                ContainerNamespace(pause ?? container),
+                ContainerNamespace(container),
                 isRunning: isRunning
             )
         } else {
@@ -144,19 +138,11 @@ extension LocalContainers {
         isRunning: Bool
     ) -> Description {
         let (setup, short) = (record.setup, Self.short(record.container))
-        var own = Description(mode: record.isManaged ? record.mode : nil)
+        var own = Description(mode: record.hasGate ? record.mode : nil)
         if setup.engineNetworks != .routed {
             own.ports = ContainerPorts(exposed: setup.exposed, published: setup.published)
         }
-        own.networks = namespace.networks.map { network in
-            guard network.value["DNSNames"].isSet else { return network }
-            var network = network
-            let names = network.value["DNSNames"].texts.filter {
-                PauseContainer.task(named: $0) == nil
-            }
-            network.value["DNSNames"] = .strings(names)
-            return network
-        }
+        own.networks = namespace.networks
         for connection in record.connections {
             let place = isRunning ? assignment.attachment(of: connection) : nil
             var endpoint = Self.endpoint(connection.networkID, place, of: record.id)

@@ -12,8 +12,6 @@ package struct LocalContainers: Sendable {
     package var assignment = Assignment()
     /// By the ids of the users' containers.
     package var standalone: [String: StandaloneContainer] = [:]
-    /// The task of each `PauseContainer`, by its id.
-    package var pauses: [String: TaskID] = [:]
 
     package init() {}
 
@@ -33,12 +31,12 @@ package struct LocalContainers: Sendable {
         {
             return nil
         }
-        return withoutPause(event: event)
+        return event
     }
 
     /// One of the engine's networks as users see it.
     func describe(network: JSONValue) -> JSONValue {
-        var network = withoutPauses(network: network)
+        var network = network
         guard network["Name"] == "none", let members = network["Containers"]?.objectValue else {
             return network
         }

@@ -1,3 +1,4 @@
+import Base
 package import JSONWire
 package import SwarmCore
 
@@ -17,7 +18,7 @@ package struct PruneFilter: Sendable {
         )
         createdBefore = try filters.values("until").map { text throws(DockerFault) in
             if let time = ClientTime.timestamp(text) { return time }
-            guard let age = ClientTime.duration(text) else {
+            guard let age = Duration(go: text) else {
                 throw DockerFault(400, "invalid filter 'until=\(text)'")
             }
             return now.advanced(by: .zero - age)

@@ -13,10 +13,6 @@ extension SpecReview {
     /// Checks the labels, and adds the hidden ones that follow from them.
     func settleLabels(of spec: inout ServiceSpec) throws(DockerFault) {
         spec.annotations.labels.removeQuotes()
-        // A deploy goes on without them while a manager is older.
-        if (try? checkVersions(of: possibleLeaders, for: "", since: .routers)) == nil {
-            spec = spec.withoutDefaults(missingIn: nil)
-        }
         let zone = try zone(of: spec)
         spec.annotations.labels[ServiceLabel.zoneRule] = zone?.rule
         spec.annotations.labels[ServiceLabel.zoneChanges] = zone?.changes
@@ -42,7 +38,6 @@ extension SpecReview {
                 example: "/dev/dri,/dev/ttyUSB0:/dev/zigbee"
             )
         }
-        try checkVersions(of: possibleLeaders, for: ServiceLabel.devices)
     }
 
     /// Whether a label with two values has the one that differs from Docker's swarm.
@@ -56,7 +51,6 @@ extension SpecReview {
         guard value == wanted else {
             throw Self.invalid(label, "it is not \(wanted) or \(usual)", example: wanted)
         }
-        try checkVersions(of: possibleLeaders, for: label, since: .routers)
         return true
     }
 
@@ -71,7 +65,6 @@ extension SpecReview {
                 example: "no-new-privileges"
             )
         }
-        try checkVersions(of: possibleLeaders, for: ServiceLabel.security, since: .projects)
         return SecurityOption.text(of: options)
     }
 
@@ -102,23 +95,6 @@ extension SpecReview {
         )
     }
 
-    /// Refuses a label while one of the nodes that have to obey it is older.
-    func checkVersions(
-        of nodes: [Node],
-        for label: String,
-        since level: NodeLevel = .labels
-    ) throws(DockerFault) {
-        guard
-            let older = nodes.first(where: {
-                $0.id != node.id && $0.description != nil && $0.level < level
-            })
-        else { return }
-        throw DockerFault(
-            409,
-            "cannot use the label \(label): upgrade Waggle on \(older.hostname) first, or remove that node"
-        )
-    }
-
     private func zone(of spec: ServiceSpec) throws(DockerFault) -> (rule: String, changes: String?)?
     {
         let (labels, example) = (spec.annotations.labels, "\"0 3 * * *\"")
@@ -134,7 +110,6 @@ extension SpecReview {
         } catch {
             throw Self.invalid(ServiceLabel.schedule, "\(error)", example: example)
         }
-        try checkVersions(of: possibleLeaders, for: ServiceLabel.schedule)
         guard let zone = labels[ServiceLabel.zone], zone.uppercased() != "UTC" else { return nil }
         // The last line of the file is its rule for the future.
         let file = node.zoneFile(zone) ?? []
@@ -162,20 +137,16 @@ extension SpecReview {
                 "the label \(label) needs a virtual IP; remove it, or the endpoint mode dnsrr"
             )
         }
-        try checkVersions(of: possibleLeaders, for: label, since: .projects)
     }
 
     private func checkDrain(_ labels: Labels) throws(DockerFault) {
         guard let text = labels[ServiceLabel.drain] else { return }
-        guard let time = TaskDrain.milliseconds(in: text) else {
+        guard TaskDrain.milliseconds(in: text) != nil else {
             throw Self.invalid(
                 ServiceLabel.drain,
                 "it is not a duration of up to an hour",
                 example: "30s"
             )
-        }
-        if time > 0 {
-            try checkVersions(of: possibleLeaders, for: ServiceLabel.drain, since: .projects)
         }
     }
 
@@ -191,12 +162,6 @@ extension SpecReview {
         guard let value = spec.annotations.labels[label], value != "anywhere" else { return }
         guard value == "pinned" || value == "shared" else {
             throw Self.invalid(label, "it is not pinned, shared or anywhere", example: "pinned")
-        }
-        guard state.rulesVersion >= (value == "shared" ? .volumes : .homes) else {
-            throw DockerFault(
-                409,
-                "cannot use the label \(label): upgrade Waggle on all managers first"
-            )
         }
     }
 
@@ -220,11 +185,6 @@ extension SpecReview {
             let why = "the service would wait for itself (\(cycle.joined(separator: " after ")))"
             throw Self.invalid(ServiceLabel.after, why, example: "db,migrate")
         }
-        try checkVersions(
-            of: possibleLeaders,
-            for: ServiceLabel.after,
-            since: annotations.orderLevel
-        )
     }
 
     /// A label that is meant to close a port must never be ignored.
@@ -257,7 +217,6 @@ extension SpecReview {
             {
                 throw invalid("the engine opens this port; use only overlay networks")
             }
-            try checkVersions(of: state.allNodes, for: entry.key)
         }
     }
 

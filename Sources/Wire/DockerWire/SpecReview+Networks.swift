@@ -30,15 +30,6 @@ extension SpecReview {
                     + "\(Self.mtus.lowerBound) to \(Self.mtus.upperBound)"
             )
         }
-        // As the leader, an older manager would send its tasks to nodes that ignore the option.
-        let older = possibleLeaders.filter { $0.id != node.id && $0.level < spec.level }
-        if spec.isEncrypted, let manager = older.first {
-            let name = manager.description?.hostname ?? "\(manager.id)"
-            throw DockerFault(
-                409,
-                "cannot create an encrypted network: upgrade Waggle on the manager \(name) first"
-            )
-        }
     }
 
     func checkAttachments(_ spec: ServiceSpec) throws(DockerFault) {

@@ -17,7 +17,7 @@ extension StandaloneContainer {
 
     /// Returns nil for a file that is damaged, or that a later version has written.
     package static func all(storedBytes bytes: [UInt8]) -> [StandaloneContainer]? {
-        guard let file = try? JSONValue(parsing: bytes, limits: JSONLimits(bytesMax: bytes.count)),
+        guard let file = try? JSONValue(file: bytes, limits: JSONLimits(bytesMax: bytes.count)),
             file["format"]?.intValue == format, let list = file["containers"]?.arrayValue
         else { return nil }
         let containers = list.compactMap { StandaloneContainer($0) }
@@ -34,7 +34,7 @@ extension StandaloneContainer {
         }
         let ports = ContainerPorts(published: setup.published).bindings
         var json: JSONValue = [
-            "id": .string("\(id)"), "container": .string(container), "pause": .optional(pause),
+            "id": .string("\(id)"), "container": .string(container),
             "mode": .string(mode), "networks": .array(networks), "name": .string(setup.name),
             "hostname": .string(setup.hostname), "servers": .strings(setup.servers),
             "sysctls": .strings(setup.sysctls), "exposed": .strings(setup.exposed), "ports": ports,
@@ -63,7 +63,7 @@ extension StandaloneContainer {
             )
         else { return nil }
         self.init(id: id, container: text("container"))
-        (hasGate, pause) = (json["gate"] == true, json["pause"]?.stringValue)
+        hasGate = json["gate"] == true
         setup.interfaceSettings = (json["interfaceSysctls"]?.objectValue ?? []).compactMap {
             KernelSetting(interfaceSysctl: $0.key, $0.value.stringValue ?? "")
         }

@@ -47,7 +47,7 @@ extension SwarmOverview {
     private func json(_ tasks: [SwarmTask], waits: [TaskID: String]) -> JSONValue {
         func rank(_ task: SwarmTask) -> Int {
             task.isLive
-                ? task.observed == .running && task.problem == "" ? 2 : 0
+                ? SlotStatus(task, in: state) == .healthy && task.problem == "" ? 2 : 0
                 : task.problem == "" ? 3 : 1
         }
         let chosen =
@@ -100,7 +100,7 @@ extension SwarmOverview {
 extension SwarmTask {
     /// A container that runs is only `starting` until its first health check passes.
     var shownProblem: String {
-        guard problem == "", observed == .starting else { return problem }
+        guard problem == "", SlotStatus(container: self) == .starting else { return problem }
         return template.value.spec.container?.hasHealthCheck == true
             ? "it is starting, and has not passed a health check yet" : "it is starting"
     }

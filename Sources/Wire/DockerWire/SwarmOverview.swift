@@ -18,7 +18,7 @@ package struct SwarmOverview {
 
     package init(_ state: ClusterState, _ node: DockerNode, shortfalls: [Shortfall] = []) {
         short = Dictionary(grouping: shortfalls, by: \.service).mapValues { $0.map(\.text) }
-        self.state = state.withVolumeRecords
+        self.state = state
         self.node = node
         health = SwarmHealth(state, hasLeader: node.hasLeader)
     }
@@ -80,7 +80,6 @@ package struct SwarmOverview {
             ),
             "nanoCPUs": amounts(reserved.cpus, other.description?.resources?.nanoCPUs),
             "memoryBytes": amounts(reserved.bytes, other.description?.resources?.memoryBytes),
-            "probes": .bool(other.level >= .probes),
             "brokenPaths": .strings(paths.map { peers[$0]?.name ?? $0 }),
         ]
     }
@@ -88,16 +87,17 @@ package struct SwarmOverview {
     private func json(_ service: Service) -> JSONValue {
         let (counts, tasks) = (TaskCounts(service, in: state), state.sharedTasks(of: service.id))
         let problems = tasks.filter {
-            $0.value.shownProblem != "" && $0.value.observed != .shutdown
+            $0.value.shownProblem != "" && SlotStatus($0.value, in: state) != .stopped
         }
         .sorted { $0.value.meta.createdAt > $1.value.meta.createdAt }
         let faults = (short[service.name] ?? []) + (health.byService[service.name] ?? [])
         // The newest task speaks for all with the same state and reason.
         var merged: [(task: SwarmTask, reason: String, count: Int)] = []
         for task in problems {
-            let (reason, observed) = (task.value.shownProblem, task.value.observed)
+            let reason = task.value.shownProblem
+            let status = SlotStatus(task.value, in: state)
             if let known = merged.firstIndex(where: {
-                $0.task.observed == observed && $0.reason == reason
+                SlotStatus($0.task, in: state) == status && $0.reason == reason
             }) {
                 merged[known].count += 1
             } else if merged.count < Self.problemsMax {

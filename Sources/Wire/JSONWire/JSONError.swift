@@ -1,3 +1,5 @@
+package import Base
+
 /// Reason to reject a JSON document, with its position.
 package struct JSONError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The violated rule.
@@ -14,6 +16,7 @@ package struct JSONError: Error, Hashable, Sendable, CustomStringConvertible {
         case badEscape
         case badNumber
         case badUTF8
+        case encoding(SavedText.Unmarked)
         /// A byte below 0x20 inside a string.
         case control(byte: UInt8)
     }
@@ -42,6 +45,7 @@ extension JSONError.Reason {
         case .badEscape: "invalid escape sequence"
         case .badNumber: "invalid number"
         case .badUTF8: "the text is not UTF-8"
+        case .encoding(let fault): "\(fault)"
         case .control(let byte):
             "control character \(JSONError.shown(byte)) in a string; write it as an escape"
         }
@@ -57,7 +61,6 @@ extension String {
 extension JSONError {
     fileprivate static func shown(_ byte: UInt8) -> String {
         if (0x21...0x7e).contains(byte) { return "'\(UnicodeScalar(byte))'" }
-        let digits = String(byte, radix: 16)
-        return "byte 0x" + (digits.count < 2 ? "0" : "") + digits
+        return "byte 0x" + byte.hexadecimal(digits: 2)
     }
 }

@@ -40,12 +40,21 @@ package struct JSONLimits: Sendable, Hashable {
 extension JSONValue {
     /// Parses a JSON document (RFC 8259) without comments, trailing commas or duplicate keys.
     ///
-    /// Skips a byte-order mark, and also accepts UTF-16, which some systems write.
-    ///
     /// Throws: `JSONError` with the position of the first byte that violates a rule or a limit.
     package init(parsing bytes: [UInt8], limits: JSONLimits = .document) throws(JSONError) {
-        var parser = JSONParser(bytes: SavedText.utf8(bytes), limits: limits)
+        var parser = JSONParser(bytes: bytes, limits: limits)
         self = try parser.document()
+    }
+
+    /// Parses the content of a file, which may have a byte-order mark.
+    package init(file bytes: [UInt8], limits: JSONLimits = .document) throws(JSONError) {
+        let text: [UInt8]
+        do {
+            text = try SavedText.utf8(bytes)
+        } catch {
+            throw JSONError(reason: .encoding(error), line: 1, column: 1)
+        }
+        try self.init(parsing: text, limits: limits)
     }
 
     package init(parsing text: String, limits: JSONLimits = .document) throws(JSONError) {

@@ -1,3 +1,5 @@
+import Base
+
 /// A backup of a manager's log and newest snapshot in one file.
 ///
 /// Each record has a checksum that includes the previous one, so that missing, repeated or
@@ -92,7 +94,7 @@ package struct BackupWriter: Sendable {
     package mutating func end() -> [UInt8] { bytes(of: .end(records)) }
 
     static func sum(after chain: UInt32, _ span: Span<UInt8>) -> UInt32 {
-        var sum = CRC32C()
+        var sum = CRC32()
         sum.add(UInt64(chain))
         sum.add(span)
         return sum.value

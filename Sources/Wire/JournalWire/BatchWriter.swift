@@ -1,3 +1,5 @@
+import Base
+
 /// Encodes an atomic batch: frames, and a commit frame with their number and checksum.
 ///
 /// The buffer is reused for the next batch. A batch is valid only in the segment with its salt,
@@ -131,7 +133,7 @@ package struct BatchWriter: Sendable {
 enum BatchSum {
     /// The checksum of the whole batch up to the checksum itself.
     static func all(_ bytes: Span<UInt8>, salt: UInt64) -> UInt32 {
-        var sum = CRC32C()
+        var sum = CRC32()
         sum.add(salt)
         sum.add(bytes)
         return sum.value
@@ -139,7 +141,7 @@ enum BatchSum {
 
     /// The checksum of the commit frame alone, so that it can be found after damaged bytes.
     static func commit(_ bytes: Span<UInt8>, salt: UInt64) -> UInt32 {
-        var sum = CRC32C()
+        var sum = CRC32()
         sum.add(~salt)
         sum.add(bytes)
         return sum.value

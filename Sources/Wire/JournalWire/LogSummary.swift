@@ -1,3 +1,5 @@
+import Base
+
 /// A summary of all batches up to a position: the log without its payloads.
 ///
 /// The writer and the scan maintain it with the same code, so that recovery restores what was
@@ -53,11 +55,7 @@ package struct LogSummary: Hashable, Sendable {
 
     /// The index in `places` of an entry's place.
     package func place(of index: UInt64) -> Int? {
-        var (low, high) = (0, places.count)
-        while low < high {
-            let middle = (low + high) / 2
-            if places[middle].lastIndex < index { low = middle + 1 } else { high = middle }
-        }
+        let low = places.partitioningIndex { $0.lastIndex >= index }
         return low < places.count && places[low].firstIndex <= index ? low : nil
     }
 

@@ -1,3 +1,5 @@
+import Base
+
 /// The file with the identity of a journal's owner.
 package enum NodeFile {
     package static let bytes = 64
@@ -12,7 +14,7 @@ package enum NodeFile {
         for number in [identity.high, identity.low, identity.node] { out.put(number) }
         out.put(UInt32(identity.holdsSecrets ? 1 : 0))
         out.fill(to: checkedBytes)
-        out.put(CRC32C.of(out.span))
+        out.put(CRC32.of(out.span))
         out.fill(to: bytes)
         return out
     }
@@ -20,7 +22,7 @@ package enum NodeFile {
     package static func identity(_ span: Span<UInt8>) throws(FileFault) -> JournalIdentity {
         guard span.count >= bytes else { throw .short(needed: bytes, have: span.count) }
         guard span.number64(at: 0) == JournalFormat.nodeMagic else { throw .notOurs }
-        guard CRC32C.of(span.extracting(0..<checkedBytes)) == span.number32(at: checkedBytes)
+        guard CRC32.of(span.extracting(0..<checkedBytes)) == span.number32(at: checkedBytes)
         else { throw .checksum }
         guard span.number16(at: 8) == JournalFormat.version else {
             throw .version(span.number16(at: 8))
@@ -67,14 +69,14 @@ package enum KeyFile {
             out.put(UInt32(key.bytes.count))
             out += key.bytes
         }
-        out.put(CRC32C.of(out.span))
+        out.put(CRC32.of(out.span))
         return out
     }
 
     /// The file of locked keys; `sealed` is the file of plain keys, encrypted.
     package static func encoded(locked sealed: [UInt8]) -> [UInt8] {
         var out = head(.locked, UInt32(sealed.count)) + sealed
-        out.put(CRC32C.of(out.span))
+        out.put(CRC32.of(out.span))
         return out
     }
 
@@ -99,7 +101,7 @@ package enum KeyFile {
         guard span.count >= 20 else { throw .file(.short(needed: 20, have: span.count)) }
         guard span.number64(at: 0) == JournalFormat.keyMagic else { throw .file(.notOurs) }
         let end = span.count - 4
-        guard CRC32C.of(span.extracting(0..<end)) == span.number32(at: end) else {
+        guard CRC32.of(span.extracting(0..<end)) == span.number32(at: end) else {
             throw .file(.checksum)
         }
         guard span.number16(at: 8) == JournalFormat.version else {

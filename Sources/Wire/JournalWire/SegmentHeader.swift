@@ -1,3 +1,5 @@
+import Base
+
 /// The header of a segment: its owner and its position in the journal.
 package struct SegmentHeader: Hashable, Sendable {
     package var high: UInt64
@@ -50,7 +52,7 @@ package struct SegmentHeader: Hashable, Sendable {
             out.put(number)
         }
         out.fill(to: Self.checkedBytes)
-        out.put(CRC32C.of(out.span))
+        out.put(CRC32.of(out.span))
         out.fill(to: JournalFormat.headerBytes)
         return out
     }
@@ -62,7 +64,7 @@ package struct SegmentHeader: Hashable, Sendable {
             throw .short(needed: JournalFormat.headerBytes, have: span.count)
         }
         guard span.number64(at: 0) == JournalFormat.segmentMagic else { throw .notOurs }
-        guard CRC32C.of(span.extracting(0..<Self.checkedBytes)) == span.number32(at: 120) else {
+        guard CRC32.of(span.extracting(0..<Self.checkedBytes)) == span.number32(at: 120) else {
             throw .checksum
         }
         guard span.number16(at: 8) == JournalFormat.version else {
@@ -132,10 +134,7 @@ package struct SnapshotName: Hashable, Comparable, Sendable, CustomStringConvert
 /// File names that consist of numbers.
 enum HexName {
     static func text(_ numbers: [UInt64], suffix: String) -> String {
-        numbers.map { number in
-            let digits = String(number, radix: 16)
-            return String(repeating: "0", count: 16 - digits.count) + digits
-        }.joined(separator: "-") + suffix
+        numbers.map { $0.hexadecimal(digits: 16) }.joined(separator: "-") + suffix
     }
 
     /// Accepts only the exact form that `text` produces.

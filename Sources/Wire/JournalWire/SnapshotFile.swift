@@ -1,3 +1,5 @@
+import Base
+
 /// The reason why a snapshot is unusable.
 package enum SnapshotFault: Error, Hashable, Sendable {
     /// The file that the log refers to does not exist.
@@ -70,7 +72,7 @@ package struct SnapshotFile: Sendable {
         for number in [mark.index, mark.term, mark.id] { header.put(number) }
         header += mark.membership
         header.fill(to: JournalFormat.padded(header.count))
-        chain = CRC32C.of(header.span)
+        chain = CRC32.of(header.span)
         header.put(chain)
         header.put(UInt32(0))
         self.mark = mark
@@ -135,7 +137,7 @@ package struct SnapshotFile: Sendable {
         _ head: Span<UInt8>,
         _ payload: Span<UInt8>
     ) -> UInt32 {
-        var sum = CRC32C()
+        var sum = CRC32()
         sum.add(UInt64(chain))
         sum.add(head)
         sum.add(payload)
@@ -164,7 +166,7 @@ extension SnapshotFile {
         guard length <= JournalMark.membershipBytesMax, span.count >= end + 8 else {
             throw .header(.short(needed: end + 8, have: span.count))
         }
-        chain = CRC32C.of(span.extracting(0..<end))
+        chain = CRC32.of(span.extracting(0..<end))
         guard chain == span.number32(at: end) else { throw .header(.checksum) }
         mark = JournalMark(
             index: span.number64(at: 40),

@@ -1,3 +1,5 @@
+import Base
+
 /// A page outside the segments that records which batches are durable.
 ///
 /// It distinguishes a damaged last batch from one that a crash left incomplete. Two slots are
@@ -54,7 +56,7 @@ package struct Watermark: Hashable, Sendable {
         for number in [counter, sequence, term, vote, fence] { out.put(number) }
         out.put(boots)
         out.fill(to: Self.checkedBytes)
-        out.put(CRC32C.of(out.span))
+        out.put(CRC32.of(out.span))
         out.fill(to: Self.slotBytes)
         return out
     }
@@ -72,7 +74,7 @@ package struct Watermark: Hashable, Sendable {
 
     private init?(_ span: Span<UInt8>, of identity: JournalIdentity) {
         guard span.number64(at: 0) == JournalFormat.watermarkMagic,
-            CRC32C.of(span.extracting(0..<Self.checkedBytes))
+            CRC32.of(span.extracting(0..<Self.checkedBytes))
                 == span.number32(at: Self.checkedBytes),
             span.number16(at: 8) == JournalFormat.version,
             span.number64(at: 16) == identity.high, span.number64(at: 24) == identity.low,

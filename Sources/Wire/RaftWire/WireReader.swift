@@ -22,23 +22,14 @@ struct WireReader: ~Escapable {
         return value == 1
     }
 
-    /// Reads a varint: seven bits in each byte, the lowest first.
+    /// Reads a varint.
     ///
     /// Only the shortest form is valid, so that each value has one encoding.
     mutating func number() throws(WireFault) -> UInt64 {
         let start = at
-        var value: UInt64 = 0
-        var shift: UInt64 = 0
-        while true {
-            let byte = try byte()
-            if shift == 63, byte > 1 { throw .number(offset: start) }
-            value |= UInt64(byte & 0x7f) << shift
-            if byte < 0x80 {
-                if byte == 0, shift > 0 { throw .number(offset: start) }
-                return value
-            }
-            shift += 7
-        }
+        let value = try Varint.read(input, at: &at, end: input.count)
+        guard at - start == Varint.bytes(of: value) else { throw .number(offset: start) }
+        return value
     }
 
     mutating func number32() throws(WireFault) -> UInt32 {

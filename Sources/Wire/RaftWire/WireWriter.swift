@@ -1,3 +1,5 @@
+import Base
+
 /// Encodes numbers and bytes one after another.
 struct WireWriter {
     private(set) var bytes: [UInt8] = []
@@ -8,14 +10,7 @@ struct WireWriter {
 
     mutating func flag(_ value: Bool) { bytes.append(value ? 1 : 0) }
 
-    mutating func number(_ value: UInt64) {
-        var rest = value
-        while rest >= 0x80 {
-            bytes.append(UInt8(truncatingIfNeeded: rest) | 0x80)
-            rest >>= 7
-        }
-        bytes.append(UInt8(truncatingIfNeeded: rest))
-    }
+    mutating func number(_ value: UInt64) { bytes.append(varint: value) }
 
     mutating func number(_ value: Int) { number(UInt64(clamping: value)) }
 

@@ -139,8 +139,7 @@ package struct SwarmKitSecrets {
         return nil
     }
 
-    /// Unlock keys have no padding.
     private static func bytes(ofBase64 text: Substring) -> [UInt8] {
-        Base64.decode(text + String(repeating: "=", count: (4 - text.utf8.count % 4) % 4)) ?? []
+        Base64.decode(String(text)) ?? []
     }
 }

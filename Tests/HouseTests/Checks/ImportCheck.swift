@@ -1,9 +1,17 @@
 /// Compares the imports of the restricted rooms with the table, and checks that each C module has
 /// one owner.
 enum ImportCheck {
-    /// Imports that the table does not allow, and targets that are not in it.
+    /// Imports that the table does not allow, targets that are not in it, and imports of
+    /// `Sources/Testing` in Run.
     static func violations(in sources: [String: String]) -> [Violation] {
-        SourceFile.swift(in: sources).flatMap { file -> [Violation] in
+        let files = SourceFile.swift(in: sources)
+        let testing = Set(files.filter { $0.room == "Testing" }.map(\.target))
+        return files.flatMap { file -> [Violation] in
+            if file.room == "Run" {
+                return file.imports.filter { testing.contains($0.text) }.map { module in
+                    file.violation(at: module.line, "\(module.text) is only for tests")
+                }
+            }
             guard let room = file.room, Rooms.walled.contains(room) else { return [] }
             guard let allowed = Rooms.allowed(target: file.target, room: room) else {
                 return [file.violation(at: 1, "target \(file.target) has no line in Rooms.uses")]

@@ -14,6 +14,9 @@ enum PurityCheck {
         "hashValue",
     ]
 
+    /// What may follow `Date`.
+    private static let calendar: Set = ["ISO8601FormatStyle", "timeIntervalSince1970"]
+
     /// Functions that use the system's random numbers unless a generator is passed.
     private static let generator: Set = ["random", "randomElement", "shuffle", "shuffled"]
 
@@ -41,6 +44,8 @@ enum PurityCheck {
         let next = file.text(index + 1)
         // As a label or member the word is a domain term, not the keyword.
         let isMember = file.text(index - 1) == "."
+        // Converting a given time reads no clock.
+        if word == "Date", calendar.contains(file.text(index + 2)) { return nil }
         if words.contains(word), next != ":", !isMember || word == "hashValue" {
             return "a pure room may not say \(word)"
         }

@@ -15,7 +15,7 @@ enum Rooms {
         "Node": ["Names", "Overlay", "Raft", "SwarmCore"],
         // Wire
         "DNSWire": [],
-        "GossipWire": ["Gossip"],
+        "GossipWire": ["Gossip", "JSONWire"],
         "RaftWire": ["Raft"],
         "ClusterWire": ["Raft", "SwarmCore"],
         "DockerWire": ["JSONWire", "Node", "Overlay", "SwarmCore"],
@@ -71,10 +71,10 @@ enum Rooms {
         "ClusterWire": ["SwiftProtobuf"],
         "CommitStamp": ["Foundation", "PackagePlugin"],
         "DataPlane": ["NIOCore", "NIOPosix"],
-        "DockerWire": ["FoundationEssentials"],
         "GateCompiler": ["Foundation", "PackagePlugin"],
         "HTTPAPI": ["NIOCore", "NIOHTTP1", "NIOPosix"],
         "HTTPClient": ["NIOCore", "NIOEmbedded", "NIOHTTP1", "NIOPosix"],
+        "JSONWire": ["FoundationEssentials"],
         "Manager": [
             "GRPCCore", "GRPCNIOTransportHTTP2", "GRPCProtobuf", "NIOCore", "NIOPosix",
         ],

@@ -8,7 +8,7 @@ struct ModelEngine {
         var state = ContainerSight.State.created
 
         var sight: ContainerSight { ContainerSight(id: id, state: state) }
-        var listed: Work.ListedContainer { Work.ListedContainer(task: task, role: .task, id: id) }
+        var listed: Work.ListedContainer { Work.ListedContainer(task: task, id: id) }
         var isRunning: Bool { sight.pid != nil }
     }
 
@@ -52,9 +52,9 @@ struct ModelEngine {
 
     mutating func perform(_ step: Work.Step, _ id: TaskID, _ task: SwarmTask?) -> Work.StepEnd {
         switch step {
-        case .look(let container, _):
+        case .look(let container):
             let sight = container.flatMap { name(of: $0) }.flatMap { containers[$0]?.sight }
-            return .saw(container: sight, pause: nil)
+            return .container(sight)
         case .create:
             guard let task else { return .failed(Work.Failure(.final, "the task was deleted")) }
             create(task.displayName, id)
@@ -64,7 +64,7 @@ struct ModelEngine {
             guard let name = name(of: container) else { return .container(nil) }
             if containers[name]?.isRunning == true { set(name, .exited(code: 143, cause: "")) }
             return .container(containers[name]?.sight)
-        case .removePause(let container), .removeContainer(let container):
+        case .removeContainer(let container):
             if let name = name(of: container), let old = containers.removeValue(forKey: name) {
                 events.append(.seen(old.listed, nil))
             }

@@ -58,8 +58,11 @@ extension SwarmWorld {
 
     /// The time that a manager gives to commands.
     func time(of manager: SwarmManager) -> Timestamp {
-        manager.leader?.clock.time(at: now)
+        let own =
+            manager.leader?.clock.time(at: now)
             ?? manager.time.time(calendar: time(of: manager.machine), at: now)
+        return plan.defect == .jumpingTime
+            ? max(own, time(of: manager.machine)) : own.advanced(by: logs.timeShift)
     }
 
     /// Passes an input to a manager's sessions.
@@ -136,7 +139,7 @@ extension SwarmWorld {
         }
         let state = manager.store.state
         manager.told = state.applied
-        manager.leader?.handle(.applied(state, changes), at: now)
+        manager.leader?.handle(.applied(stateForLeader(of: manager), changes), at: now)
         manager.machine?.daemon?.hasNews = true
         let isAlone =
             manager.member.map { $0.raft.membership.voters.elementsEqual([$0.id]) } ?? true

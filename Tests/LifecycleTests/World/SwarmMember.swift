@@ -168,4 +168,6 @@ struct SwarmLogs {
     var destroyed: Set<LogIdentity> = []
     var requests: [Int: SwarmRequest] = [:]
     var requestCount = 0
+    /// Added to the time of commands, to let the swarm's time jump.
+    var timeShift = Duration.zero
 }

@@ -79,6 +79,10 @@ enum SwarmDefect {
     case uncomparedFolder
     /// A deploy takes a service that waits for one that runs.
     case hopefulDeploy
+    /// `docker compose ps` takes a running task for a paused one.
+    case pausedInCompose
+    /// The doctor does.
+    case pausedInDoctor
     /// The leader does not see what a service depends on.
     case unorderedStart
     /// `waggle project start` takes each service for named.
@@ -93,7 +97,7 @@ enum SwarmDefect {
     case editAsDeploy
     /// The choice of an image ignores what the service has.
     case unrecordedOrigin
-    /// The swarm has older rules, under which its time jumps with the clocks.
+    /// The swarm's time jumps with the clocks.
     case jumpingTime
     /// A certificate that is not valid yet counts as new.
     case noNegativeAge

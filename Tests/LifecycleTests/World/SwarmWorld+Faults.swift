@@ -87,7 +87,7 @@ extension SwarmWorld {
     private func changeDesiredRole(_ place: Int) {
         guard let node = machines[place].node.flatMap({ state.node($0) }) else { return }
         // A promoted node that is too old for the swarm replaces no manager.
-        let tooOld = machines.filter { $0.rules < state.rulesVersion || $0.version == .oldest }
+        let tooOld = machines.filter { $0.rules < state.rulesVersion }
         let count = state.allNodes.count { other in
             other.spec.desiredRole == .manager && !tooOld.contains { $0.node == other.id }
         }

@@ -25,9 +25,15 @@ extension SwarmWorld {
         return (keys, 3)
     }
 
-    /// Sets the calendars of all machines ahead.
-    func setCalendars(aheadBy hours: Int64) {
-        for machine in machines { machine.clockError += hours * 3_600_000_000_000 }
+    /// Lets hours of the swarm's time pass at once, by a write that the leader takes its time from.
+    func skip(hours: Int64) {
+        guard let place = leadingPlace, let node = machines[place].node.flatMap(state.node) else {
+            return
+        }
+        logs.timeShift = .seconds(hours * 3_600)
+        submit([node.update(role: .manager)], through: managers[place])
+        logs.timeShift = .zero
+        advance(milliseconds: 1_000)
     }
 
     /// Checks that each node can read what every other one sends.

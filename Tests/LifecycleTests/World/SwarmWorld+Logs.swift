@@ -143,14 +143,13 @@ extension SwarmWorld {
         _ member: SwarmMember
     ) {
         if standing.leaderTerm != member.standing.leaderTerm {
-            let state = manager.store.state
             manager.leader = nil
             if standing.leaderTerm != nil {
                 note("\(manager.machine?.name ?? "") leads")
                 figures["leaders", default: 0] += 1
                 let time = time(of: manager)
                 manager.leader = Leader(
-                    state,
+                    stateForLeader(of: manager),
                     on: manager.machine?.node,
                     time: time,
                     at: now,

@@ -148,12 +148,10 @@ extension SwarmWorld {
             var rotation = RootCA.Rotation()
             rotation.certificate = Array("root-\(generator.next())".utf8)
             rotation.crossSigned = rotation.certificate + [32] + authority.certificate
-            if state.rulesVersion >= .calendar, plan.defect != .unconfirmedRoot {
+            if plan.defect != .unconfirmedRoot {
                 rotation.publicKey = rotation.certificate
             }
-            if state.rulesVersion >= .calendar {
-                operations.formerRoots[rotation.certificate] = authority.certificate
-            }
+            operations.formerRoots[rotation.certificate] = authority.certificate
             authority.rotation = rotation
         } else {
             replaceTokens(&authority)

@@ -60,7 +60,7 @@ extension SwarmWorld {
         later(1_000) { $0.lookAtProblems() }
         if problems.calm.faults != checks.faults { problems.calm = (checks.faults, now) }
         for manager in managers
-        where isSettled(manager) && manager.store.state.rulesVersion >= .problems {
+        where isSettled(manager) && !manager.store.state.hasOutdatedRules {
             let health = SwarmHealth(manager.store.state, hasLeader: true)
             for (place, machine) in machines.enumerated() where isSettled(machine) {
                 guard let (wanted, since) = problems.raised[place], let node = machine.node,

@@ -1,8 +1,8 @@
 import Base
 import Raft
-import SwarmCore
 
 @testable import Simulation
+@testable import SwarmCore
 
 /// Nodes of several versions, of which the earlier ones know fewer rules and messages.
 extension SwarmWorld {
@@ -29,19 +29,29 @@ extension SwarmWorld {
     func install(isNewest: Bool, on place: Int) {
         note("\(machines[place].name) gets \(isNewest ? "the newest" : "the earlier") build")
         killDaemon(place)
-        machines[place].version = isNewest ? .current : SimulatedVersion.earlier[0]
+        machines[place].version = isNewest ? .current : .outdated
         startDaemon(place)
     }
 
-    /// Gives the first managers one earlier version, and the others any.
+    /// The state as a manager's leader sees it.
+    ///
+    /// Today's leader would hold a swarm with older rules. On an outdated machine it does not see them, and
+    /// so stands in for that of an earlier release.
+    func stateForLeader(of manager: SwarmManager) -> ClusterState {
+        var state = manager.store.state
+        if manager.machine?.version == .outdated,
+            state.rulesVersion == SimulatedVersion.outdated.rules
+        {
+            state.rulesVersion = .newest
+        }
+        return state
+    }
+
+    /// Makes some workers outdated.
     func mixVersions() {
         figures["mixed"] = 1
-        let first = generator.pick(SimulatedVersion.earlier)
-        for (place, machine) in machines.enumerated() {
-            let any = generator.pick(SimulatedVersion.earlier + [.current])
-            machine.version = (place < plan.managers ? first : any) ?? .current
-        }
-        if machines.count > plan.managers, !plan.hasOperators { machines.last?.version = .oldest }
+        for machine in machines.dropFirst(plan.managers)
+        where !plan.hasOperators && generator.isLucky(percent: 60) { machine.version = .outdated }
     }
 
     /// Upgrades the remaining machines, one after the other.
@@ -62,8 +72,8 @@ extension SwarmWorld {
 
     /// Checks that a node gets no message at which its version would end the session.
     func checkKnown(_ packet: SwarmPacket.Down, to machine: SwarmMachine) {
-        guard case .message(.leaving) = packet, machine.version.level < .networks else { return }
-        fail("\(machine.name) is too old to confirm a drain")
+        guard case .message(.answerCall) = packet, machine.version == .outdated else { return }
+        fail("\(machine.name) is too old for a call")
     }
 
     /// Checks that no manager has to stop at rules that its build does not know.

@@ -7,6 +7,22 @@ extension SwarmWorld {
             && task.node.flatMap(state.node)?.status.state != .down
     }
 
+    /// The state as the reader with this defect sees it.
+    private func seen(_ state: ClusterState, with defect: SwarmDefect) -> ClusterState {
+        guard plan.defect == defect else { return state }
+        var store = ClusterStore(state)
+        let reports: [Command] = state.allTasks.filter { runs($0, in: state) }.map { task in
+            var status = task.status
+            status.error = SwarmTask.paused
+            return .report(task.id, task.node ?? .none, status)
+        }
+        _ = try? store.apply(
+            reports,
+            at: Stamp(version: Version(state.applied.raw + 1), time: state.newestTime)
+        )
+        return store.state
+    }
+
     /// What a deploy calls done has only slots that are healthy or completed, for every reader.
     func checkReaders(
         of service: Service,
@@ -24,11 +40,15 @@ extension SwarmWorld {
         guard isDone, slots.allSatisfy({ [.healthy, .completed].contains($0) }) else {
             return fail("a deploy takes \(service.name) for done beside \(slots)")
         }
-        let shown = state.slots(ofProject: "shop").filter { $0.service.id == service.id }
+        let shown = seen(state, with: .pausedInCompose).slots(ofProject: "shop").filter {
+            $0.service.id == service.id
+        }
         if shown.contains(where: { $0.condition == .running }) != (rollout.phase == .running) {
             fail("the deploy and Compose disagree on \(service.name)")
         }
-        let kinds = state.shortfalls(at: time).filter { $0.service == service.name }.map(\.kind)
+        let kinds = seen(state, with: .pausedInDoctor).shortfalls(
+            at: plan.defect == .pausedInDoctor ? time.advanced(by: 3_600) : time
+        ).filter { $0.service == service.name }.map(\.kind)
         if !Set(kinds).isDisjoint(with: [.stopped, .unhealthy, .paused, .unplaced, .order]) {
             fail("the deploy and the doctor disagree on \(service.name): \(kinds)")
         }

@@ -95,7 +95,7 @@ final class SwarmWorld {
                 "node-\(place + 1)",
                 clockError: isAlone || plan.hasWrongClocks
                     ? 0 : Int64(clocks.within(0...86_400)) * 1_000_000_000,
-                version: plan.isUpgrade ? SimulatedVersion.earlier[0] : .current
+                version: plan.isUpgrade ? .outdated : .current
             )
         }
         managers =

@@ -120,7 +120,7 @@ def toggle_server(_):
 
 def leave_or_join(node):
     if node in members and len(members) > 1:
-        node(dice.choice(["leave", "leave --drain"]))
+        node("leave")
         members.remove(node)
     else:
         node(f"join {min(other.address for other in members or [node])}")

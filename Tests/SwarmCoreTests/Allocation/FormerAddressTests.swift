@@ -10,7 +10,6 @@ final class FormerAddressTests {
     /// The network has room for a gateway, a node and twelve other addresses.
     init() throws {
         cluster = try LedCluster(nodes: ["a"])
-        try cluster.upgrade()
         network = try #require(NetworkID("front"))
         var spec = NetworkSpec(name: "front")
         spec.ipam = IPAMOptions()

@@ -5,8 +5,7 @@ import Testing
 struct DrainTests {
     /// Four nodes, of which the first three have a task on one network.
     private func begin(
-        _ reception: inout Reception,
-        olderNode: Int? = nil
+        _ reception: inout Reception
     ) throws -> (links: [Dispatch.LinkID], task: TaskID) {
         let shop = try reception.cluster.makeNetwork("shop")
         let web = try reception.cluster.makeService("web") {
@@ -19,7 +18,7 @@ struct DrainTests {
             status.state = .ready
             try reception.cluster.apply(.setNodeStatus(node, status))
             var hello = Hello()
-            hello.level = place == olderNode ? .first : .current
+            hello.level = .current
             links.append(try reception.connect(node))
             try reception.say(.hello(hello), on: links[place])
             if place < 3 {
@@ -31,19 +30,18 @@ struct DrainTests {
     }
 
     @Test(
-        "the nodes of the task's network are asked, and the last answer ends the wait",
-        arguments: [nil, 2]
+        "the nodes of the task's network are asked, and the last answer ends the wait"
     )
-    func confirmed(olderNode: Int?) throws {
+    func confirmed() throws {
         var reception = try Reception()
-        let (links, task) = try begin(&reception, olderNode: olderNode)
+        let (links, task) = try begin(&reception)
         try reception.say(.drain(task), on: links[0])
         let sent = reception.sent
         let asked = links.filter { link in
             sent[link]?.contains { if case .leaving = $0 { true } else { false } } == true
         }
-        #expect(asked == Array(links.prefix(olderNode ?? 3)))
-        let end = DispatchMessage.drained(task, isConfirmed: olderNode == nil)
+        #expect(asked == Array(links.prefix(3)))
+        let end = DispatchMessage.drained(task, isConfirmed: true)
         for link in [links[3]] + asked {
             #expect(reception.sent[links[0]]?.contains(end) == false)
             try reception.say(.confirm(task), on: link)

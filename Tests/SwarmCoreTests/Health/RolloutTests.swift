@@ -1,3 +1,4 @@
+import Base
 import SwarmCore
 import Testing
 
@@ -29,6 +30,19 @@ final class RolloutTests {
             try cluster.pass(seconds: 1)
         }
         return (.waiting, 300)
+    }
+
+    @Test("a port that cannot open fails a deploy on that node, and on no other")
+    func closedPort() throws {
+        _ = try create("web", "app:1")
+        #expect(try end().phase == .running)
+        let node = try #require(cluster.state.allTasks.first?.node)
+        var description = try #require(cluster.state.node(node)?.description)
+        description.problems = ProblemList([Problem(.port, "port 80 is in use")])
+        try cluster.apply(.describeNode(node, description))
+        let here = cluster.state.rollouts(ofStack: "", on: node, at: cluster.time).map(\.rollout)
+        #expect(here.map(\.phase) == [.failed] && here.map(\.detail) == ["port 80 is in use"])
+        #expect(try end().phase == .running)
     }
 
     private static let ends: [String: Rollout.Phase] = [

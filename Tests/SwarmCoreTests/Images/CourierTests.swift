@@ -20,7 +20,7 @@ private struct CourierWorld: ~Copyable {
     /// The node whose copies end only when they are cancelled.
     var hanging: NodeID?
 
-    init() throws { swarm = try ModelSwarm.current() }
+    init() throws { swarm = try testSwarm(nodes: ["a", "b", "c"]) }
 
     /// Deploys a build that the node `a` has; the tasks stay assigned.
     mutating func deploy(_ digit: Character, on node: String?) throws {

@@ -65,7 +65,7 @@ struct ManagerTests {
 
     @Test("a manager of an older build than the cluster's rules is refused")
     func oldManager() throws {
-        var cluster = try TestCluster()
+        var cluster = try TestCluster(rules: .first)
         let id = try cluster.makeManager("a", raftID: 1)
         let old = ManagerStatus(raftID: RaftID(1), address: "a:2377", rules: RulesVersion(0))
         let refusal = try cluster.refuse(.setManager(id, old))

@@ -11,8 +11,12 @@ struct TestCluster {
 
     var state: ClusterState { store.state }
 
-    init(historyMax: Int = ClusterStore.historyMax, predefined: Bool = false) throws {
-        store = ClusterStore(historyMax: historyMax)
+    init(
+        historyMax: Int = ClusterStore.historyMax,
+        predefined: Bool = false,
+        rules: RulesVersion = .newest
+    ) throws {
+        store = ClusterStore(ClusterState(applied: .zero, rules: rules), historyMax: historyMax)
         var new = NewCluster(id: try #require(ClusterID("cluster")))
         if predefined {
             new.predefined.host = NetworkID("net-host")

@@ -1,6 +1,7 @@
 import Base
-import SwarmCore
 import Testing
+
+@testable import SwarmCore
 
 /// A cluster with a leader, whose proposals are applied at once, on a simulated clock.
 ///
@@ -22,8 +23,17 @@ struct LedCluster: ~Copyable {
 
     var state: ClusterState { cluster.state }
 
-    init(nodes names: [String]) throws {
-        var cluster = try TestCluster()
+    /// The leader would hold a swarm with older rules, so it does not see them, and stands in for an earlier one.
+    private var shown: ClusterState {
+        var shown = state
+        shown.rulesVersion = .newest
+        // The earlier one awaited no survey.
+        if state.hasOutdatedRules { shown.volumes.common.surveyedAt = Timestamp(nanoseconds: .max) }
+        return shown
+    }
+
+    init(nodes names: [String], rules: RulesVersion = .newest) throws {
+        var cluster = try TestCluster(rules: rules)
         for name in names {
             for command in try Self.adding(name) { try cluster.apply(command) }
         }
@@ -96,7 +106,7 @@ struct LedCluster: ~Copyable {
 
     /// Takes turns until the leader proposes nothing.
     mutating func settle(sourceLocation: SourceLocation = #_sourceLocation) throws {
-        leader.handle(.applied(state, news()), at: now)
+        leader.handle(.applied(shown, news()), at: now)
         var isAsked = !isForgetful
         for _ in 0..<1000 {
             afterEntry(state, time)
@@ -110,7 +120,7 @@ struct LedCluster: ~Copyable {
             isAsked = !isForgetful
             proposed += commands
             for command in commands { _ = try cluster.run(command, at: time) }
-            leader.handle(.applied(state, news()), at: now)
+            leader.handle(.applied(shown, news()), at: now)
             leader.handle(.settled, at: now)
             changeLeader()
         }
@@ -175,7 +185,7 @@ struct LedCluster: ~Copyable {
     mutating func changeLeader(always: Bool = false, ahead: Int64 = 0, on node: NodeID? = nil) {
         guard isForgetful || always else { return }
         seed += 1
-        leader = Leader(state, on: node, time: time.advanced(by: ahead), at: now, seed: seed)
+        leader = Leader(shown, on: node, time: time.advanced(by: ahead), at: now, seed: seed)
         seen = state.applied
     }
 

@@ -79,20 +79,4 @@ struct DeployTests {
         }.outcome
         #expect(outcome == (seconds < 60 ? .deployed(running) : .unknown("silent")))
     }
-
-    @Test("down --volumes stops nothing at a manager that would ignore the Compose file")
-    func olderManager() {
-        var request = ProjectRequest(.down, project: "shop")
-        request.deletesVolumes = true
-        var down = Deploy(request)
-        var phases: [ProjectRequest.Phase] = []
-        var last = down.next()
-        while case .perform(.ask(let asked))? = last {
-            phases.append(asked.phase)
-            down.handle(.answered(ProjectStatus()), at: .zero)
-            last = down.next()
-        }
-        #expect(phases == [.find, .survey])
-        #expect(String(describing: last).contains("too old"))
-    }
 }

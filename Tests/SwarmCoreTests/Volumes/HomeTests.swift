@@ -127,7 +127,7 @@ struct HomeTests {
         arguments: [false, true]
     )
     func shared(isUpgraded: Bool) throws {
-        var cluster = try LedCluster.withHomes(isUpgraded: isUpgraded)
+        var cluster = try LedCluster.withHomes(rules: isUpgraded ? .newest : .first)
         let ids = try ["db", "backup"].map { name in
             try cluster.makeDatabase(name) { $0.editContainer { $0.arguments = [name] } }
         }

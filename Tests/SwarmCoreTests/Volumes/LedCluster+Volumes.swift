@@ -4,10 +4,10 @@ import Testing
 
 extension LedCluster {
     /// Three nodes with 4 GB each.
-    static func withHomes(isUpgraded: Bool = true) throws -> LedCluster {
-        var cluster = try LedCluster(nodes: ["a", "b", "c"])
+    static func withHomes(rules: RulesVersion = .newest) throws -> LedCluster {
+        var cluster = try LedCluster(nodes: ["a", "b", "c"], rules: rules)
         for node in cluster.state.allNodes { try cluster.describe(node.id) }
-        if isUpgraded { try cluster.upgrade() }
+        try cluster.addManager()
         return cluster
     }
 
@@ -60,14 +60,17 @@ extension LedCluster {
         try apply(.describeNode(node, description))
     }
 
-    mutating func upgrade(to rules: RulesVersion = .newest) throws {
+    private mutating func addManager() throws {
         let id = try #require(NodeID("manager"))
         var spec = NodeSpec()
         (spec.availability, spec.desiredRole) = (.drain, .manager)
-        if state.node(id) == nil { try apply(.createNode(id, spec, Certificate(), .manager)) }
-        try apply(
-            .setManager(id, ManagerStatus(raftID: RaftID(1), address: "m:2377", rules: rules))
-        )
+        try apply(.createNode(id, spec, Certificate(), .manager))
+        try apply(.setManager(id, ManagerStatus(raftID: RaftID(1), address: "m:2377")))
+        try settle()
+    }
+
+    mutating func upgrade(to rules: RulesVersion = .newest) throws {
+        try apply(.raiseRules(rules))
         try settle()
     }
 
@@ -93,7 +96,9 @@ extension LedCluster {
     mutating func pass(seconds: Int = 15) throws {
         for _ in 0..<seconds {
             try run(for: .seconds(1), step: .milliseconds(500))
-            if let survey = state.awaitedSurvey { try apply(.changeVolumes(survey)) }
+            if !state.hasOutdatedRules, let survey = state.awaitedSurvey {
+                try apply(.changeVolumes(survey))
+            }
         }
     }
 

@@ -81,10 +81,9 @@ struct MoveTests {
     }
 
     @Test(
-        "both ends use the faster checksum only if both know it, and a wait after the move is explained",
-        arguments: ["none", "source", "target"]
+        "both ends are told the checksum, as 0.4.0 needs it, and a wait after the move is explained"
     )
-    func ends(older: String) throws {
+    func ends() throws {
         var cluster = try LedCluster.withMarks()
         let source = try cluster.nodes(try cluster.makeDatabase())[0]
         let change = VolumeChange(.begin, key, node: cluster.otherNode(than: source), id: 1)
@@ -98,7 +97,7 @@ struct MoveTests {
                 request,
                 node == source ? facts : MoveEnd.Facts()
             ).reply
-            if older == (node == source ? "source" : "target") { reply.checksums = nil }
+            #expect(reply.checksums == ["gmac"])
             reply.digest = [1]
             return reply
         }
@@ -128,7 +127,7 @@ struct MoveTests {
             }
         }
         #expect(
-            ends.values.map(\.order?.checksum) == (older == "none" ? [.gmac, .gmac] : [nil, nil])
+            ends.values.map(\.order?.checksum) == [.gmac, .gmac]
         )
         #expect(
             lines.last?.contains(

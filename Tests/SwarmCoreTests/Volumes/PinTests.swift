@@ -136,8 +136,7 @@ final class PinTests {
 
     @Test("the upgrade pins what is pinned then, and not what once was", arguments: [false, true])
     func upgrade(wasScaled: Bool) throws {
-        cluster = try LedCluster.withHomes(isUpgraded: false)
-        try cluster.upgrade(to: .reruns)
+        cluster = try LedCluster.withHomes(rules: .reruns)
         try cluster.change(.pinByDefault)
         let db = try cluster.makeDatabase()
         try cluster.pass()

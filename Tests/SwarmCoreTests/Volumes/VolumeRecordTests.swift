@@ -196,14 +196,13 @@ final class VolumeRecordTests {
 
     @Test("homes become records without a restart, and a conflict between them is listed")
     func upgrade() throws {
-        cluster = try LedCluster.withHomes(isUpgraded: false)
+        cluster = try LedCluster.withHomes(rules: .first)
         let ids = [
             try cluster.makeDatabase(label: "pinned"), try cluster.makeDatabase("copy"),
             try makeReader(),
         ]
         let nodes = try ids.flatMap { try cluster.nodes($0) }
         try cluster.upgrade(to: .imports)
-        try cluster.crash(ids[0])
         let tasks = try ids.flatMap { try cluster.runners($0) }
         #expect(cluster.state.homes.count == 2 && tasks.map(\.node) == nodes)
         try cluster.upgrade()

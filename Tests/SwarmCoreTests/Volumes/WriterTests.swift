@@ -129,8 +129,7 @@ final class WriterTests {
         arguments: [false, true]
     )
     func upgrade(isGlobal: Bool) throws {
-        cluster = try LedCluster.withHomes(isUpgraded: false)
-        try cluster.upgrade(to: .reruns)
+        cluster = try LedCluster.withHomes(rules: .reruns)
         let ids = try ["a", "b"].map { name in
             let id = try create(name, stack: nil, variable: name) {
                 if isGlobal { $0.mode = .global }

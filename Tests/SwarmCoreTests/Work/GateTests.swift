@@ -55,33 +55,28 @@ struct GateTests {
         #expect(world.announced == [] && world.broken == [])
     }
 
-    @Test("a task with a pause container runs on, also without that one, and leaves neither")
-    func adopted() {
+    @Test(
+        "a task with a pause container ends, so that managers replace it",
+        arguments: [false, true]
+    )
+    func replaced(isRunning: Bool) {
         var world = WorkWorld(seed: 1, faults: .none)
-        world.adopt(task, isRunning: true)
-        world.run(milliseconds: 1_000)
-        #expect(
-            world.containers.values.count(where: \.isRunning) == 2 && world.announced == [task.id]
-        )
-        world.killPause(of: task.id)
-        world.run(milliseconds: 1_000)
-        #expect(
-            world.status(task).hasPrefix("running") && world.served == [task.id]
-                && world.announced == [task.id]
-        )
-        world.want(task.id, .shutdown)
-        world.run(milliseconds: 2_000)
-        #expect(world.containers.values.map(\.role) == [.task] && world.broken == [])
+        world.adopt(task, isRunning: isRunning)
+        world.run(milliseconds: 5_000)
+        #expect(world.tasks[task.id]?.observed == (isRunning ? .failed : .rejected))
+        #expect(!world.containers.values.contains(where: \.isRunning) && world.broken == [])
     }
 
-    @Test("a task that was only ready beside its pause container gets a container with a gate")
-    func renewed() {
+    @Test("one that no task would follow runs on")
+    func kept() {
         var world = WorkWorld(seed: 1, faults: .none)
-        world.adopt(task, isRunning: false)
-        let old = world.containers[task.displayName]?.id
-        world.run(milliseconds: 2_000)
-        #expect(world.status(task) == "running started")
-        #expect(world.containers.count == 1 && world.containers[task.displayName]?.id != old)
-        #expect(world.broken == [])
+        var task = task
+        var template = task.template.value
+        template.spec.restart = RestartPolicy()
+        template.spec.restart?.condition = .none
+        task.template = Shared(template)
+        world.adopt(task, isRunning: true)
+        world.run(milliseconds: 5_000)
+        #expect(world.status(task).hasPrefix("running") && world.announced == [task.id])
     }
 }

@@ -15,15 +15,13 @@ private struct Bench: ~Copyable {
     /// Why the gate cannot start the command.
     var commandFailure: String?
 
-    init(hasPause: Bool = true) {
+    init() {
         guard let own = TaskID("s1"), let grant = TaskID("g1") else { preconditionFailure() }
         work = Work()
         task = StandaloneTask(id: own, container: "user")
-        (task.hasGate, task.pause) = (!hasPause, hasPause ? "pause" : nil)
+        task.hasGate = true
         task.requests = [AttachmentRequest(task: grant, container: "user", network: "shop")]
-        for id in hasPause ? ["user", "pause"] : ["user"] {
-            containers[id] = ContainerSight(id: id, state: .created)
-        }
+        containers["user"] = ContainerSight(id: "user", state: .created)
         for input in [Work.Input.standalone([task]), .assigned([]), .connected, .listed(1, [])] {
             handle(input)
         }
@@ -62,15 +60,13 @@ private struct Bench: ~Copyable {
 
     private mutating func perform(_ step: Work.Step) -> Work.StepEnd {
         switch step {
-        case .look(let user, let pause):
-            return .saw(container: containers[user ?? ""], pause: containers[pause ?? ""])
+        case .look(let user): return .container(containers[user ?? ""])
         case .release where commandFailure != nil:
             return .failed(Work.Failure(.final, commandFailure ?? ""))
         case .serve where isDiskFull: return .failed(Work.Failure(.unknown, "no space left"))
         case .start(let id):
             containers[id] = ContainerSight(id: id, state: .running(pid: 7, .unchecked))
         case .stop(let id, _): containers[id]?.state = .exited(code: 137, cause: "")
-        case .removePause(let id): containers[id] = nil
         default: break
         }
         steps.append(String("\(step)".prefix { $0 != "(" }))
@@ -114,7 +110,7 @@ private struct Bench: ~Copyable {
 struct StandaloneTests {
     @Test("its gate opens once it is connected, after each start")
     func gate() throws {
-        var bench = Bench(hasPause: false)
+        var bench = Bench()
         bench.hold(true)
         try bench.grant()
         #expect(bench.steps == [] && bench.report == .settled(revision: 1, problem: nil))
@@ -130,7 +126,7 @@ struct StandaloneTests {
 
     @Test("one that the engine has started waits for its address, and says so")
     func waiting() throws {
-        var bench = Bench(hasPause: false)
+        var bench = Bench()
         bench.set(.running(pid: 8, .unchecked))
         let retries = bench.work.retries.map(\.text)
         #expect(
@@ -148,7 +144,7 @@ struct StandaloneTests {
         arguments: [false, true]
     )
     func stopped(isByManagers: Bool) throws {
-        var bench = Bench(hasPause: false)
+        var bench = Bench()
         bench.commandFailure = "network tool not found"
         bench.set(.running(pid: 8, .unchecked))
         try bench.grant(refusal: isByManagers ? "network shop not found" : nil)
@@ -161,42 +157,13 @@ struct StandaloneTests {
         #expect(bench.report == .settled(revision: 0, problem: problem))
     }
 
-    @Test("one whose pause container was killed is connected again")
-    func killedPause() throws {
-        var bench = Bench()
-        try bench.run()
-        bench.containers["pause"]?.state = .exited(code: 137, cause: "")
-        bench.handle(.touched(container: "pause"))
-        #expect(bench.steps == ["wire", "serve", "announce"])
-    }
-
-    @Test(
-        "one with a pause container is connected before its start, and gives everything back after its end"
-    )
-    func life() throws {
-        var bench = Bench()
-        #expect(bench.requests == [])
-        bench.hold(true)
-        #expect(bench.requests == ["shop"] && bench.report == .settled(revision: 0, problem: nil))
-        try bench.grant()
-        #expect(bench.steps == ["start", "wire", "serve", "announce"])
-        #expect(bench.report == .settled(revision: 1, problem: nil))
-        bench.set(.running(pid: 8, .unchecked))
-        bench.hold(false)
-        #expect(bench.steps == [] && bench.requests == ["shop"])
-        bench.set(.exited(code: 0, cause: ""))
-        #expect(bench.steps == ["unwire", "stop"] && bench.requests == [])
-        bench.set(nil)
-        #expect(bench.containers.isEmpty && bench.report == .removed)
-    }
-
     @Test("an address that was given back is not used again before managers have taken it")
     func again() throws {
         var bench = Bench()
         try bench.run()
         bench.set(.exited(code: 0, cause: ""))
         bench.hold(true)
-        #expect(bench.steps == ["start"] && bench.requests == [])
+        #expect(bench.steps == [] && bench.requests == [])
         bench.handle(.changed([], deleted: [bench.task.requests[0].task]))
         #expect(bench.requests == ["shop"])
         try bench.grant()
@@ -213,31 +180,19 @@ struct StandaloneTests {
         )
         try bench.grant(refusal: problem.message)
         #expect(bench.report == .settled(revision: 1, problem: problem))
-        #expect(bench.steps == ["start", "stop"] && bench.requests == [])
+        #expect(bench.steps == [] && bench.requests == [])
     }
 
-    @Test("a restart policy that lacked the pause container is carried out")
-    func due() throws {
+    @Test(
+        "one that the engine has started gets past its gate once the cause of its failures has passed"
+    )
+    func fullDisk() throws {
         var bench = Bench()
         try bench.run()
-        for id in ["user", "pause"] { bench.containers[id]?.state = .exited(code: 255, cause: "") }
-        bench.containers["user"]?.isDue = true
-        bench.handle(.connected)
-        bench.handle(.listed(2, []))
-        #expect(bench.steps == ["start", "wire", "serve", "announce", "start"])
-    }
-
-    @Test("a restart policy is carried out once the cause of its failures has passed")
-    func dueOnFullDisk() throws {
-        var bench = Bench()
-        try bench.run()
-        for id in ["user", "pause"] { bench.containers[id]?.state = .exited(code: 255, cause: "") }
-        bench.containers["user"]?.isDue = true
         bench.isDiskFull = true
-        bench.handle(.connected)
-        bench.handle(.listed(2, []))
+        bench.set(.running(pid: 9, .unchecked))
         bench.wait(seconds: 600)
-        #expect(bench.containers["user"]?.pid == nil)
+        #expect(!bench.steps.contains("release"))
         #expect(bench.report == .settled(revision: 2, problem: .init(.other, "no space left")))
         let retries = bench.work.retries.map(\.text)
         #expect(retries == ["container user: starting the task's resolver failed: no space left"])
@@ -245,7 +200,7 @@ struct StandaloneTests {
         bench.wait(seconds: 30)
         let isDone = bench.work.retries.isEmpty
         #expect(isDone)
-        #expect(bench.containers["user"]?.pid != nil)
+        #expect(bench.steps.last == "release")
         #expect(bench.report == .settled(revision: 2, problem: nil))
     }
 
@@ -255,6 +210,6 @@ struct StandaloneTests {
         try bench.run()
         bench.containers["user"]?.state = .exited(code: 0, cause: "")
         bench.wait(seconds: 30)
-        #expect(bench.steps == ["unwire", "stop"] && bench.requests == [])
+        #expect(bench.steps == ["unwire"] && bench.requests == [])
     }
 }

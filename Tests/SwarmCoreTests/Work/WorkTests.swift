@@ -20,7 +20,7 @@ struct WorkTests {
         #expect(world.status(task) == "shutdown shutdown")
         #expect(world.wired.isEmpty && world.served.isEmpty && world.announced.isEmpty)
         // The container stays for its logs.
-        #expect(world.containers.values.map(\.role) == [.task])
+        #expect(world.containers.count == 1)
         world.reap()
         world.run(milliseconds: 1_000)
         #expect(world.containers.isEmpty)
@@ -198,7 +198,7 @@ struct WorkTests {
             for change in isIsolated ? [true, false] : [] { world.feed(.isolated(change)) }
             world.want(task.id, .shutdown)
             world.run(milliseconds: 900)
-            let isRunning = world.containers.values.contains { $0.role == .task && $0.isRunning }
+            let isRunning = world.containers.values.contains { $0.isRunning }
             #expect(isRunning != isIsolated)
             world.run(milliseconds: 10_000)
             #expect(world.tasks[task.id]?.observed == .shutdown)
@@ -219,9 +219,9 @@ struct WorkTests {
         world.run(milliseconds: 300)
         if let isConfirmed { world.feed(.drained(task.id, isConfirmed: isConfirmed)) }
         world.run(milliseconds: milliseconds - 310)
-        #expect(world.containers.values.contains { $0.role == .task && $0.isRunning })
+        #expect(world.containers.values.contains { $0.isRunning })
         world.run(milliseconds: 400)
-        #expect(!world.containers.values.contains { $0.role == .task && $0.isRunning })
+        #expect(!world.containers.values.contains { $0.isRunning })
         #expect(world.broken == [])
     }
 
@@ -321,7 +321,7 @@ struct WorkTests {
         for _ in ["wire", "serve", "release"] { work.end(.done) }
         #expect(work.steps().isEmpty)
         #expect(work.status(of: task.id)?.state == .starting)
-        let container = Work.ListedContainer(task: task.id, role: .task, id: "c")
+        let container = Work.ListedContainer(task: task.id, id: "c")
         work.handle(.seen(container, .running(pid: 2, .healthy)), at: .zero)
         #expect(work.steps().map(\.step) == [.announce])
     }
@@ -348,7 +348,7 @@ struct WorkTests {
         let now = try #require(work.nextWake?.moment)
         work.wake(at: now)
         let look = try #require(work.steps().first)
-        work.handle(.ended(look.id, .saw(container: sight(.healthy), pause: nil)), at: now)
+        work.handle(.ended(look.id, .container(sight(.healthy))), at: now)
         #expect(work.steps().map(\.step) == [.announce])
     }
 
@@ -364,7 +364,7 @@ struct WorkTests {
         work.wake(at: try #require(work.nextWake?.moment))
         #expect(work.steps().isEmpty)
         work.wake(at: try #require(work.nextWake?.moment))
-        #expect(work.steps().map(\.step) == [.look(container: task.displayName, pause: nil)])
+        #expect(work.steps().map(\.step) == [.look(container: task.displayName)])
     }
 
     @Test(
@@ -382,7 +382,7 @@ struct WorkTests {
                 $0.desired == .running && !$0.observed.isTerminal && $0.observed != .running
             }
             #expect(unsettled.isEmpty, "seed \(seed)")
-            let running = world.containers.values.filter { $0.role == .task && $0.isRunning }
+            let running = world.containers.values.filter { $0.isRunning }
             let shown = world.tasks.values.filter { $0.observed == .running }
             #expect(Set(shown.map(\.id)) == Set(running.map(\.task)), "seed \(seed)")
             for id in world.tasks.keys.sorted() { world.want(id, .shutdown) }

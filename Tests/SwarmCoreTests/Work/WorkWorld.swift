@@ -34,15 +34,19 @@ struct WorkWorld: ~Copyable {
 
     struct Container {
         let task: TaskID
-        let role: Work.Role
         let id: String
         var state = ContainerSight.State.created
         var starts = 0
         /// Whether its first process is still the gate.
         var isAtGate = false
+        var pause: String?
 
-        var sight: ContainerSight { ContainerSight(id: id, state: state) }
-        var listed: Work.ListedContainer { Work.ListedContainer(task: task, role: role, id: id) }
+        var sight: ContainerSight {
+            var sight = ContainerSight(id: id, state: state)
+            sight.pause = pause
+            return sight
+        }
+        var listed: Work.ListedContainer { Work.ListedContainer(task: task, id: id) }
         var isRunning: Bool { sight.pid != nil }
     }
 
@@ -106,9 +110,8 @@ struct WorkWorld: ~Copyable {
     /// Adds a task as an earlier version has left it, with a pause container, and restarts the daemon.
     mutating func adopt(_ task: SwarmTask, isRunning: Bool) {
         var task = task
-        create(PauseContainer.name(of: task.id), task.id, .pause)
-        start(PauseContainer.name(of: task.id))
-        create(task.displayName, task.id, .task)
+        create(task.displayName, task.id)
+        containers[task.displayName]?.pause = "pause"
         if isRunning { start(task.displayName) }
         containers[task.displayName]?.isAtGate = false
         task.status.state = isRunning ? .running : .ready
@@ -183,17 +186,11 @@ struct WorkWorld: ~Copyable {
     /// A task's process ends by itself.
     mutating func exit(_ id: TaskID, code: Int32) {
         let name = containers.keys.sorted().first { name in
-            containers[name]?.task == id && containers[name]?.role == .task
+            containers[name]?.task == id
         }
         if let name, containers[name]?.isRunning == true {
             set(name, .exited(code: code, cause: ""))
         }
-    }
-
-    mutating func killPause(of id: TaskID) {
-        set(PauseContainer.name(of: id), .exited(code: 137, cause: ""))
-        served.remove(id)
-        announced.remove(id)
     }
 
     /// Somebody removes one of a task's containers.
@@ -204,7 +201,7 @@ struct WorkWorld: ~Copyable {
 
     mutating func setHealth(_ id: TaskID, _ health: ContainerSight.Health) {
         for name in containers.keys.sorted() {
-            guard let container = containers[name], container.task == id, container.role == .task,
+            guard let container = containers[name], container.task == id,
                 let pid = container.sight.pid
             else { continue }
             set(name, .running(pid: pid, health))
@@ -333,7 +330,7 @@ struct WorkWorld: ~Copyable {
         guard report.status.state.isTerminal else { return }
         let isRunning = containers.values.contains { container in
             // One that a user has started again waits at its gate.
-            container.task == task.id && container.role == .task && container.isRunning
+            container.task == task.id && container.isRunning
                 && (container.starts == 1 || !container.isAtGate)
         }
         check(!isRunning, "\(task.id) is \(report.status.state.name) and runs")
@@ -349,16 +346,12 @@ struct WorkWorld: ~Copyable {
     ) -> Work.StepEnd {
         guard let id = id ?? task?.id else { return .done }
         switch step {
-        case .look(let container, let pause):
-            return .saw(
-                container: container.flatMap { find($0)?.sight },
-                pause: pause.flatMap { find($0)?.sight }
-            )
+        case .look(let container): return .container(container.flatMap { find($0)?.sight })
         case .pull: return .done
         case .create:
             guard let task else { return .done }
             folders.insert(id)
-            create(task.displayName, id, .task)
+            create(task.displayName, id)
             return .container(containers[task.displayName]?.sight)
         case .start(let container):
             guard let name = name(of: container) else { return .container(nil) }
@@ -383,9 +376,9 @@ struct WorkWorld: ~Copyable {
             check(!announced.contains(id), "\(id) is stopped before it is drained")
             if containers[name]?.isRunning == true { set(name, .exited(code: 143, cause: "")) }
             return .container(containers[name]?.sight)
-        case .removePause(let container), .removeContainer(let container):
+        case .removeContainer(let container):
             if let name = name(of: container) { destroy(name) }
-            if case .removeContainer = step { folders.remove(id) }
+            folders.remove(id)
         case .removeFiles: folders.remove(id)
         case .wire:
             wired.insert(id)
@@ -405,12 +398,12 @@ struct WorkWorld: ~Copyable {
         return .done
     }
 
-    private mutating func create(_ name: String, _ task: TaskID, _ role: Work.Role) {
+    private mutating func create(_ name: String, _ task: TaskID) {
         if containers[name] != nil { return }
-        let isSecond = containers.values.contains { $0.task == task && $0.role == role }
+        let isSecond = containers.values.contains { $0.task == task }
         check(!isSecond, "\(task) has two containers")
         count += 1
-        let container = Container(task: task, role: role, id: "c\(count)")
+        let container = Container(task: task, id: "c\(count)")
         containers[name] = container
         tell(.appeared(container.listed))
     }
@@ -418,7 +411,7 @@ struct WorkWorld: ~Copyable {
     private mutating func start(_ name: String) {
         guard let container = containers[name], !container.isRunning else { return }
         containers[name]?.starts += 1
-        containers[name]?.isAtGate = container.role == .task
+        containers[name]?.isAtGate = true
         check(container.starts == 0, "\(name) is started twice")
         count += 1
         containers[name]?.state = .running(pid: Int32(count), .unchecked)

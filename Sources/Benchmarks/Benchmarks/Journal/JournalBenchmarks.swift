@@ -39,7 +39,7 @@ enum JournalBenchmarks {
     private static func checksum() {
         let bytes = (0..<(64 << 20)).map { UInt8(truncatingIfNeeded: $0 &* 31) }
         let before = clock()
-        let sum = CRC32C.of(bytes.span)
+        let sum = CRC32.of(bytes.span)
         let spent = Double(clock() - before) / Double(CLOCKS_PER_SEC)
         print(
             "CRC-32C: \(Int(Double(bytes.count) / spent / 1e6)) MB for each second of a processor (\(sum))"

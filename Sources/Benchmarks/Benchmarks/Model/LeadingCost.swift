@@ -6,7 +6,7 @@ import SwarmCore
 ///
 /// Between two turns, nodes move each task by one state, as in a busy cluster.
 struct LeadingCost: ~Copyable {
-    private var store = ClusterStore()
+    private var store = ClusterStore(.new)
     private var leader: Leader
     private var ids = IDGenerator(seed: 7)
     private var now = Moment(nanoseconds: 1_000_000_000)
@@ -56,7 +56,7 @@ struct LeadingCost: ~Copyable {
     }
 
     private init(nodes: Int, hasNetwork: Bool) {
-        leader = Leader(ClusterState(), time: .zero, at: now, seed: 8)
+        leader = Leader(.new, time: .zero, at: now, seed: 8)
         apply(.createCluster(NewCluster(id: ids.next())))
         for _ in 0..<nodes {
             let node: NodeID = ids.next()

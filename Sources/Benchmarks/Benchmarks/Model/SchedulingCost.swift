@@ -15,7 +15,7 @@ struct SchedulingCost {
         var all: UInt64 { creating + following + planning + assigning }
     }
 
-    private var store = ClusterStore()
+    private var store = ClusterStore(.new)
     private var scheduler = Scheduler(ClusterState())
     private var time = Timestamp(nanoseconds: 1_700_000_000_000_000_000)
     private var index: UInt64 = 0
@@ -43,7 +43,6 @@ struct SchedulingCost {
             cost.apply([
                 .createNode(manager, NodeSpec(), Certificate(), .manager),
                 .setManager(manager, ManagerStatus(raftID: RaftID(1), address: "m:2377")),
-                .raiseRules(.volumes),
             ])
             for _ in 0..<100 { cost.makeService(hasVolume: hasVolume) }
             for service in cost.services { cost.order(1_000, of: service) }

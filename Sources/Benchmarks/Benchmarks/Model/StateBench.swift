@@ -5,7 +5,7 @@ import SwarmCore
 
 /// A cluster state built only by commands.
 struct StateBench {
-    private(set) var store = ClusterStore()
+    private(set) var store = ClusterStore(.new)
     private(set) var time = Timestamp(nanoseconds: 1_700_000_000_000_000_000)
     private var index: UInt64 = 0
     private var generator = SeededGenerator(seed: 7)

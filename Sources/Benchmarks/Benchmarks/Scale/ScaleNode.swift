@@ -80,8 +80,7 @@ struct ScaleNode: ~Copyable {
     }
 
     private static func hex(_ number: Int) -> String {
-        let digits = String(number, radix: 16)
-        return String(repeating: "0", count: 12 - digits.count) + digits
+        number.hexadecimal(digits: 12)
     }
 
     /// Removes an endpoint or adds it again, and publishes the tables.

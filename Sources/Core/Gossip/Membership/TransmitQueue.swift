@@ -1,3 +1,5 @@
+import Base
+
 /// The queue of broadcasts, each sent a limited number of times.
 ///
 /// Broadcasts sent least often come first, among these the longest, then the newest. A newer
@@ -149,12 +151,7 @@ package struct TransmitQueue<Subject: Hashable & Sendable, Message: Hashable & S
 
     /// The index of `place`, or the index where it belongs.
     private func index(of place: Place) -> Int {
-        var (low, high) = (0, places.count)
-        while low < high {
-            let middle = (low + high) / 2
-            if places[middle].precedes(place) { low = middle + 1 } else { high = middle }
-        }
-        return low
+        places.partitioningIndex { !$0.precedes(place) }
     }
 }
 

@@ -128,7 +128,7 @@ extension Serf {
             answer.isSuccess = false
             answer.message = Array(failure.text.utf8)
         case .keys(let keys):
-            answer.keys = keys.map { Base64.text(of: $0) }
+            answer.keys = keys
             answer.primaryKey = answer.keys.first ?? []
             shorten(&answer, to: query)
         }

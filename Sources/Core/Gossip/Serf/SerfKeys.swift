@@ -70,24 +70,3 @@ extension KeyRing {
         return .done
     }
 }
-
-/// Base64 as in serf's keyring queries: RFC 4648 §4.
-enum Base64 {
-    private static let letters = Array(
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8
-    )
-    private static let padding = UInt8(ascii: "=")
-
-    static func text(of bytes: [UInt8]) -> [UInt8] {
-        var out: [UInt8] = []
-        for start in stride(from: 0, to: bytes.count, by: 3) {
-            let few = bytes[start..<min(start + 3, bytes.count)]
-            let bits = few.reduce(UInt32(0)) { $0 << 8 | UInt32($1) } << UInt32(8 * (3 - few.count))
-            for place in 0..<4 {
-                let letter = letters[Int(bits >> UInt32(18 - 6 * place) & 63)]
-                out.append(place <= few.count ? letter : padding)
-            }
-        }
-        return out
-    }
-}

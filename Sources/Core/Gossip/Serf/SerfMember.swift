@@ -82,7 +82,6 @@ package struct SerfCoordinate: Hashable, Sendable {
 package struct SerfKeyAnswer: Hashable, Sendable {
     package var isSuccess: Bool
     package var message: [UInt8]
-    /// As base64 text.
     package var keys: [[UInt8]]
     package var primaryKey: [UInt8]
 

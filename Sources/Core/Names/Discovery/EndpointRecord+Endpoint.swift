@@ -102,10 +102,7 @@ extension Endpoint {
         let halves = [UInt64(1), 2].map { half in
             SipHash(key: half, half).value(bytes, 0..<bytes.count, and: half)
         }
-        let digits = halves.map { half in
-            let text = String(half, radix: 16)
-            return String(repeating: "0", count: 16 - text.count) + text
-        }
+        let digits = halves.map { $0.hexadecimal(digits: 16) }
         return (Array(digits.joined().utf8), false)
     }
 }

@@ -14,7 +14,7 @@ package enum HostsFile {
         hostname: String?,
         addresses: [IPAddress]
     ) -> String {
-        let old = (original ?? "").withoutMark
+        let old = original ?? ""
         let entries = old.split(whereSeparator: \.isNewline).map { line in
             line.prefix { $0 != "#" }.split(whereSeparator: \.isWhitespace).map {
                 $0.lowercased()

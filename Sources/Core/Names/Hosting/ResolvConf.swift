@@ -67,7 +67,7 @@ package struct ResolvConf: Hashable, Sendable {
     /// resolver.
     package init(_ text: String, own: IPAddress? = Self.ownAddress) {
         self.own = own
-        let lines = text.withoutMark.split(
+        let lines = text.split(
             omittingEmptySubsequences: false,
             whereSeparator: \.isNewline
         )
@@ -155,12 +155,5 @@ package struct ResolvConf: Hashable, Sendable {
 
     private mutating func warn(_ number: Int, _ what: String) {
         warnings.append("line \(number): \(what)")
-    }
-}
-
-extension String {
-    /// The text without a leading byte-order mark, which some editors add.
-    var withoutMark: Substring {
-        unicodeScalars.first == "\u{feff}" ? Substring(unicodeScalars.dropFirst()) : self[...]
     }
 }

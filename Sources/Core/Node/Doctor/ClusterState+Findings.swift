@@ -2,17 +2,18 @@ import Base
 package import SwarmCore
 
 extension ClusterState {
-    /// The faults that `waggle doctor` finds in the swarm's state; `manager` is the one that asks.
+    /// The faults that `waggle doctor` finds in the swarm's state; `manager` and `own` are the name and
+    /// the id of the one that asks.
     ///
     /// `services`: those that are listed already.
-    package func findings(on manager: String, besides services: [String] = []) -> [Finding] {
+    package func findings(
+        on manager: String,
+        _ own: NodeID,
+        besides services: [String] = []
+    ) -> [Finding] {
         var all: [Finding] = []
-        for node in allNodes
-        where node.level < .probes && node.description != nil && node.status.state == .ready {
-            let problem = "it runs an older Waggle, which cannot be examined"
-            all.append(
-                Finding(node.hostname, .version, problem, fix: "install the current package")
-            )
+        if let hold = UpgradeHold(self, on: own)?.complaint {
+            all.append(Finding(manager, .version, hold.cause, fix: hold.fix))
         }
         for node in allNodes where node.spec.publicAddresses == nil {
             let label = NodeSpec.addressLabel

@@ -39,36 +39,34 @@ package struct MachineState: Hashable, Sendable, Codable {
     package var version = ""
     /// Such as `6.1.0-28-amd64`.
     package var kernel = ""
-    /// From an older node; a newer one has it in `known`.
-    package var hasVXLAN = true
     /// What `nft --version` prints; nil if it does not run.
     package var nftables: String?
     package var hasIPRoute = true
-    /// The tools that are installed, but have not answered in time; nil from an older node.
+    /// The tools that are installed, but have not answered in time.
     package var slowTools: [String]?
     package var engineProblem: String?
     /// What to do about it; nil if the problem says that itself.
     package var engineFix: String?
     /// Whether the engine has not answered yet.
     package var isEngineBusy: Bool?
-    /// The services with a task whose sockets could not be read; nil from an older node.
+    /// The services with a task whose sockets could not be read.
     package var unreadServices: [String]?
     package var firewall = Firewall.nftables
     package var chains: [FirewallChain]?
-    /// The chains that can close a published port; nil if that is unknown, as from an older node.
+    /// The chains that can close a published port; nil if that is unknown.
     package var portFilters: [String]? = []
-    /// Unused; older managers need the key.
+    // Unused; managers of 0.4.0 need the keys.
+    private var hasVXLAN = true
     private var droppingChains: [String] = []
+    private var silentUpstreams: [String] = []
     /// The interface with the data path address.
     package var interface = "INTERFACE"
-    /// From an older node, in place of `upstreams`.
-    private var silentUpstreams: [String] = []
     package var upstreams: [UpstreamCheck]?
     package var disks: [Usage] = []
     package var tables: [Usage] = []
     /// What the daemon has noticed by itself.
     package var known: [Finding] = []
-    /// Whether the node has lost an address that it advertises; nil from earlier versions.
+    /// Whether the node has lost an address that it advertises.
     package var lacksAddress: Bool?
 
     /// Whether `wayOutAdvice` applies.
@@ -94,21 +92,8 @@ package struct MachineState: Hashable, Sendable, Codable {
             let listed = Problem(.noEngine, Complaint(sentence: engineProblem)).finding
             add(.engine, listed.problem, fix: engineFix ?? listed.fix)
         }
-        if !hasIPRoute {
-            add(.tools, "ip does not run", fix: "install iproute2")
-        } else if !hasVXLAN {
-            add(
-                .kernel,
-                "the kernel cannot create VXLAN interfaces",
-                fix: "install the kernel's module vxlan"
-            )
-        }
+        if !hasIPRoute { add(.tools, "ip does not run", fix: "install iproute2") }
         if nftables == nil { add(.tools, "nft does not run", fix: "install nftables") }
-        for server in silentUpstreams.compactMap({ SocketEndpoint($0) }) {
-            var check = UpstreamCheck(server, domain: nil)
-            check.result = .silent
-            if let finding = check.finding(of: node) { all.append(finding) }
-        }
         all += (upstreams ?? []).compactMap { $0.finding(of: node) }
         for disk in disks {
             if let inodes = disk.freeInodes, inodes < 100 {

@@ -1,3 +1,4 @@
+import Base
 package import Overlay
 
 /// The published ports that work on a node, as it announces them.
@@ -69,22 +70,15 @@ package enum PortNote: Hashable, Sendable {
         let numbers: [Int] = runs.flatMap {
             $0.count == 1 ? [$0.gap << 1] : [$0.gap << 1 | 1, $0.count]
         }
-        return ([runs.count] + numbers).flatMap(varint)
-    }
-
-    private static func varint(_ number: Int) -> [UInt8] {
-        number < 128 ? [UInt8(number)] : [UInt8(number & 127 | 128)] + varint(number >> 7)
+        return ([runs.count] + numbers).reduce(into: []) { $0.append(varint: UInt64($1)) }
     }
 
     private static func read(_ bytes: inout ArraySlice<UInt8>) -> Set<NodePort>? {
         func number() -> Int? {
-            var value = 0
-            for shift in [0, 7, 14] {
-                guard let byte = bytes.popFirst() else { break }
-                value |= Int(byte & 127) << shift
-                if byte < 128 { return value }
-            }
-            return nil
+            var count = 0
+            let value = try? Varint.read(bytes.span, at: &count, end: min(bytes.count, 3))
+            bytes = bytes.dropFirst(count)
+            return value.map { Int($0) }
         }
         guard let runs = number() else { return nil }
         var (ports, end) = (Set<NodePort>(), 0)

@@ -75,8 +75,7 @@ package struct ZoneFacts: Hashable, Sendable {
             guard let address = IPAddress(node.status.address), !address.isLoopback,
                 !address.isUnspecified, seen.insert(address).inserted
             else { return nil }
-            // An older node does not tell its addresses.
-            let all = node.level < .images ? [address] : node.description?.publishedAddresses ?? []
+            let all = node.description?.publishedAddresses ?? [address]
             let servesZone =
                 node.id == own || node.manager != nil && node.description?.zone?.name == "\(zone)"
             let listen = node.id == own ? settings.listen?.address : node.description?.zoneAddress

@@ -24,12 +24,10 @@ package enum CallRequest: Hashable, Sendable {
     /// Something that concerns none of the node's tasks.
     case node(NodeID, Topic)
 
-    /// The calls to a node itself; the raw values are sent.
+    /// The calls to a node itself; the raw values are sent, and 3 is never used again.
     package enum Topic: UInt8, Hashable, Sendable, CaseIterable {
         /// The node's part in `waggle doctor`.
         case examination = 1
-        /// A move by a manager before `NodeLevel.marks`, which is refused.
-        case unmarkedMove = 3
         /// A survey of the node's local builds, or one end of a copy.
         case images = 4
         /// A query or an explanation from one of the node's resolvers, or the node's problems.

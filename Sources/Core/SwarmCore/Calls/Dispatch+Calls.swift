@@ -6,6 +6,7 @@ extension Dispatch {
         guard let node = request.callee(in: state) else {
             return put(.endCall(id, .unassigned))
         }
+        if let why = state.refusalToCall(node) { return put(.endCall(id, .refused(why))) }
         let limit = now.advanced(milliseconds: Rules.callMilliseconds)
         calls.own[id] = OwnCall(node: node, link: nil, limit: limit)
         noteLimit(limit)
@@ -85,11 +86,6 @@ extension Dispatch {
         }
         calls.own[id]?.link = link
         use(link, as: .call(id), until: .distantFuture)
-    }
-
-    /// Whether the node of a call stops reading while it is slow, instead of ending the call.
-    package func pausesReading(of id: CallID) -> Bool {
-        calls.own[id].flatMap { state.find($0.node) }?.value.level ?? .first >= .resets
     }
 
     /// Ends a call, unless it has ended; the failure is nil if there is no more of it.

@@ -22,8 +22,6 @@ extension Dispatch {
     struct Drain {
         /// The nodes that have not confirmed yet.
         var waiting: Set<NodeID> = []
-        /// Whether one of the nodes is too old to confirm.
-        var hasOlderNodes = false
         let began: Moment
     }
 
@@ -41,13 +39,8 @@ extension Dispatch {
             attachments: Array(task.attachments.prefix(Self.leavingMax))
         )
         for other in state.balancers(of: task) {
-            let session = session(of: other.id)
-            guard session.flatMap({ links[$0]?.level }) ?? other.level >= .networks else {
-                drain.hasOlderNodes = true
-                continue
-            }
             drain.waiting.insert(other.id)
-            if let session { put(.send(session, .leaving(leaving))) }
+            if let session = session(of: other.id) { put(.send(session, .leaving(leaving))) }
         }
         settle(drain, of: id, on: link)
     }
@@ -63,7 +56,7 @@ extension Dispatch {
     private mutating func settle(_ drain: Drain, of id: TaskID, on link: LinkID) {
         links[link]?.drains[id] = drain.waiting.isEmpty ? nil : drain
         guard drain.waiting.isEmpty else { return }
-        put(.send(link, .drained(id, isConfirmed: !drain.hasOlderNodes)))
+        put(.send(link, .drained(id, isConfirmed: true)))
     }
 }
 

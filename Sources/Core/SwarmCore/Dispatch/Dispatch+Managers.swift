@@ -26,11 +26,6 @@ extension Dispatch {
                 "this node's version is too old for the swarm; update it to the managers' version"
             return refuse(id, .invalid, reason)
         }
-        // As a leader it would ignore encryption or labels.
-        if state.find(peer.node)?.value.level ?? .first < state.managerLevel {
-            let reason = "the swarm uses features that this node lacks; upgrade Waggle on it"
-            return refuse(id, .later, reason)
-        }
         waitForDisks(on: id)
         let place = RaftID(max(1, idGenerator.number()))
         let status = ManagerStatus(raftID: place, address: "\(endpoint)", rules: offer.rules)

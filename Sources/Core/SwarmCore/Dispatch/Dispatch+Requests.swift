@@ -50,7 +50,7 @@ extension Dispatch {
         switch message {
         case .beat:
             put(.received(node))
-            if state.rulesVersion >= .calendar, let description = links[id]?.withheld {
+            if !state.hasOutdatedRules, let description = links[id]?.withheld {
                 describe(node, description, on: id)
             }
             put(.send(id, .beat))
@@ -87,7 +87,7 @@ extension Dispatch {
     /// Since the certificate's end by this manager's clock and by the time that managers have run, whichever is less.
     private func timeExpired(_ peer: Peer) -> Duration {
         guard let expired = peer.expiredFor else { return .zero }
-        return min(expired, peer.validity.flatMap(state.timeRun) ?? expired)
+        return min(expired, peer.validity.map(state.timeRun) ?? expired)
     }
 
     private func isPastGrace(_ peer: Peer) -> Bool { timeExpired(peer) > Rules.renewalGrace }
@@ -206,9 +206,9 @@ extension Dispatch {
             (kept.tls, kept.problems) = (description.tls, description.problems)
             description = kept
         }
-        let isWhole = state.rulesVersion >= .problems || description.problems == nil
-        links[id]?.withheld = isWhole ? nil : description
-        description.problems = description.problems?.stored(under: state.rulesVersion)
+        // An outdated manager would halt at them.
+        links[id]?.withheld = state.hasOutdatedRules ? description : nil
+        if state.hasOutdatedRules { description.problems = nil }
         // An earlier description may still be on its way into the log.
         if known == description, !queue.contains(.description(node)) { return }
         queue.add(.description(node), [.describeNode(node, description)], nil, on: id)

@@ -172,7 +172,6 @@ extension Dispatch {
         var isRenewalWanted = false
         /// What the node wants on attachable networks.
         var attachments: [AttachmentRequest] = []
-        var level = NodeLevel.first
         /// The node's description, while the rules lack fields for its problems.
         var withheld: NodeDescription?
         /// The node's tasks that wait for other nodes before they stop.

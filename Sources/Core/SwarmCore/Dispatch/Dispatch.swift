@@ -401,7 +401,6 @@ package struct Dispatch: ~Copyable, Engine {
         // All nodes with a session know the same state.
         sendChanges(at: now)
         sessions[node] = id
-        links[id]?.level = hello.level
         use(id, as: .session, until: sessionLimit(at: now))
         let isAddress = IPAddress(hello.address) != nil
         let address = isAddress ? hello.address : links[id]?.address ?? ""

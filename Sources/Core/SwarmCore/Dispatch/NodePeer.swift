@@ -34,7 +34,7 @@ extension ClusterState {
             peer.name = node.hostname == "" ? "\(id)" : node.hostname
             peer.presence = node.status.state == .down ? .down : .up
             if isEncrypting { peer.key = node.description?.wireGuard?.key ?? "" }
-            if node.level >= .probes, let own = meshAddress(of: id)?.addresses.first {
+            if let own = meshAddress(of: id)?.addresses.first {
                 peer.meshAddress = "\(own.address)"
             }
             best[address] = (rank, peer)

@@ -30,7 +30,6 @@ package struct NodeSession: ~Copyable, Engine {
         var attachments: [AttachmentRequest]?
         /// The tasks that wait for `drained`, and since when.
         var drains: [(task: TaskID, since: Moment)] = []
-        var leaderLevel = NodeLevel.first
     }
 
     private var layout = PassedByAddress()
@@ -121,9 +120,9 @@ package struct NodeSession: ~Copyable, Engine {
         case .drain(let task):
             forgetDrains(at: now)
             facts.drains.append((task, now))
-            if case .open = phase { askForDrain(of: task) }
+            if case .open = phase { put(.send(.drain(task))) }
         case .confirm(let task):
-            if case .open = phase, facts.leaderLevel >= .networks { put(.send(.confirm(task))) }
+            if case .open = phase { put(.send(.confirm(task))) }
         case .prefer(let manager):
             if phase == .open { return }
             if phase != .away { put(.close) }
@@ -312,7 +311,6 @@ package struct NodeSession: ~Copyable, Engine {
         guard case .greeting = phase else { return }
         phase = .open
         last = (search.best, false)
-        facts.leaderLevel = welcome.level
         renewal.resume(at: now)
         prove(began)
         explain(nil)
@@ -321,14 +319,7 @@ package struct NodeSession: ~Copyable, Engine {
         if let attachments = facts.attachments { put(.send(.attach(attachments))) }
         if let (number, reports) = report { put(.send(.report(number, reports))) }
         forgetDrains(at: now)
-        for (task, _) in facts.drains { askForDrain(of: task) }
-    }
-
-    private mutating func askForDrain(of task: TaskID) {
-        put(
-            facts.leaderLevel >= .networks
-                ? .send(.drain(task)) : .drained(task, isConfirmed: false)
-        )
+        for (task, _) in facts.drains { put(.send(.drain(task))) }
     }
 
     private mutating func forgetDrains(at now: Moment) {

@@ -120,7 +120,7 @@ extension ServicePlan {
         }
         for place in places {
             for row in ofThisRun(place).tasks
-            where !row.value.isLive && row.value.observed != .complete {
+            where !row.value.isLive && SlotStatus(row.value, in: state) != .completed {
                 stop(row)
             }
         }

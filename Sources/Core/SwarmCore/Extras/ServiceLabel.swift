@@ -60,24 +60,3 @@ extension TaskTemplate {
         return isLimited || spec.container?.deviceList != nil ? .labels : .first
     }
 }
-
-extension ClusterState {
-    /// The lowest level of a manager that may lead this swarm.
-    var managerLevel: NodeLevel {
-        let hasProjects = allServices.contains {
-            max($0.template.value.labelLevel, $0.spec.annotations.orderLevel) == .projects
-        }
-        if hasProjects { return .projects }
-        let hasBuilds = allServices.contains { service in
-            [service.spec, service.previousSpec].contains { $0?.task.container?.build != nil }
-        }
-        if hasBuilds { return .images }
-        let needsLabels = allServices.contains { service in
-            let labels = service.spec.annotations.labels
-            return service.template.value.labelLevel == .labels
-                || labels[ServiceLabel.schedule] != nil || labels[ServiceLabel.after] != nil
-        }
-        return needsLabels
-            ? .labels : allNetworks.contains(where: \.spec.isEncrypted) ? .networks : .first
-    }
-}

@@ -6,11 +6,6 @@ extension Annotations {
     /// Their full names: a name is that of a service in the same stack, unless it begins with `/`.
     package var dependencies: [String] { conditions.map(\.name) }
 
-    /// The lowest level of a manager that reads the label.
-    package var orderLevel: NodeLevel {
-        conditions.contains(where: \.isStartEnough) ? .projects : .labels
-    }
-
     fileprivate var conditions: [(name: String, isStartEnough: Bool)] {
         (labels[ServiceLabel.after] ?? "").split { $0 == "," || $0.isWhitespace }.map { word in
             let isStartEnough = word.hasSuffix(Self.startedSuffix)

@@ -1,8 +1,10 @@
+import Base
+
 /// How long a task goes on serving after it has left the API's list, for proxies that read that list.
 package struct TaskDrain: Hashable, Sendable {
     /// Traefik reads the tasks every 15 s, and may apply them 2 s later; a busy engine delays its read.
     private static let traefikMilliseconds: UInt64 = 20_000
-    private static let millisecondsMax = 3_600_000.0
+    private static let durationMax = Duration.seconds(3_600)
 
     package var task: TaskID
     /// 0 ends the wait.
@@ -15,16 +17,10 @@ package struct TaskDrain: Hashable, Sendable {
 
     /// Reads a duration of up to an hour, such as `1m30s`.
     package static func milliseconds(in text: String) -> UInt64? {
-        if text == "0" { return 0 }
-        let factors: [Substring: Double] = ["h": 3_600_000, "m": 60_000, "s": 1_000, "ms": 1]
-        let (numbers, units) = (text.split(whereSeparator: \.isLetter), text.split { !$0.isLetter })
-        guard text.first?.isNumber == true, numbers.count == units.count, !text.contains("-") else {
+        guard let duration = Duration(go: text), (.zero...durationMax).contains(duration) else {
             return nil
         }
-        let sum = zip(numbers, units).reduce(0) {
-            $0 + (Double($1.0) ?? .nan) * (factors[$1.1] ?? .nan)
-        }
-        return sum <= millisecondsMax ? UInt64(sum) : nil
+        return UInt64(duration / .milliseconds(1))
     }
 
     /// The time for a task with this spec, by its service's labels.

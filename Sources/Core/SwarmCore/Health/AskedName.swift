@@ -36,8 +36,7 @@ extension ClusterState {
     /// As many of all as fit into a message to nodes.
     var askedNames: [String] {
         var (all, bytes) = (Set<String>(), 0)
-        for (_, service) in services where rulesVersion >= .stops && bytes < AskedName.listBytesMax
-        {
+        for (_, service) in services where bytes < AskedName.listBytesMax {
             for key in service.value.askedNames
             where key.utf8.count <= 253 && all.insert(key).inserted { bytes += key.utf8.count + 3 }
         }

@@ -9,7 +9,7 @@ package struct Rollout: Hashable, Sendable {
         case idle
     }
 
-    package let phase: Phase
+    package fileprivate(set) var phase: Phase
     /// What it waits for, or why it has failed.
     package var detail = ""
     /// For how long a task has waited for its first healthy check.
@@ -20,7 +20,7 @@ package struct Rollout: Hashable, Sendable {
     package var nodes: [String] = []
     /// The hostnames of the nodes that it cannot run without.
     package var neededNodes: [String] = []
-    /// What the doctor lists for the service; only the API fills it.
+    /// What the doctor lists for the service.
     package var problems: [String] = []
 
     /// A rollout without tasks.
@@ -32,14 +32,27 @@ package struct Rollout: Hashable, Sendable {
 
 extension ClusterState {
     /// The services of a stack by name, at the swarm's time.
+    ///
+    /// `node`: where the deploy runs. A service fails if a port of it cannot open there, as under Compose.
     package func rollouts(
         ofStack stack: String,
+        on node: NodeID = .none,
         at time: Timestamp
     ) -> [(service: Service, rollout: Rollout)] {
-        var shortfalls = Shortfalls(state: withVolumeRecords, time: time)
+        var shortfalls = Shortfalls(state: self, time: time)
+        let health = SwarmHealth(self, hasLeader: true)
+        let closedPorts = (health.byNode[node] ?? []).filter { $0.problem.kind == .port }
         let own = allServices.filter { $0.spec.annotations.stack == stack && !$0.isPendingDelete }
-        return own.sorted { $0.name < $1.name }.map {
-            ($0, Rollout(ServiceStatus($0, in: shortfalls.state), &shortfalls))
+        return own.sorted { $0.name < $1.name }.map { service in
+            var rollout = Rollout(ServiceStatus(service, in: self), &shortfalls)
+            rollout.problems = health.byService[service.name] ?? []
+            if rollout.phase == .running,
+                let closed = closedPorts.first(where: { $0.services.contains(service.name) })
+            {
+                rollout.phase = .failed
+                rollout.detail = closed.problem.text
+            }
+            return (service, rollout)
         }
     }
 }

@@ -57,7 +57,7 @@ package struct Shortfall: Hashable, Sendable {
 extension ClusterState {
     /// Compares what was asked with what runs, at the swarm's time.
     package func shortfalls(at time: Timestamp) -> [Shortfall] {
-        var shortfalls = Shortfalls(state: withVolumeRecords, time: time)
+        var shortfalls = Shortfalls(state: self, time: time)
         let services = allServices.filter { !$0.isPendingDelete }.sorted { $0.name < $1.name }
         let reports = reportsOfServices
         return downNodes(at: time)

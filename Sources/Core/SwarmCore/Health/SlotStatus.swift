@@ -72,7 +72,7 @@ package enum SlotStatus: Hashable, Sendable {
     }
 
     /// What the node has last said of a live task's container.
-    init(container task: borrowing SwarmTask) {
+    package init(container task: borrowing SwarmTask) {
         switch TaskCondition(task.status) {
         case .paused: self = .paused
         case .unhealthy: self = .unhealthy

@@ -176,11 +176,7 @@ package struct BuildChoice: Sendable {
         if let last = history.last {
             return last.isEnded || last.isRolledBack ? labelled : last.builds
         }
-        guard state.rulesVersion < .volumes else { return labelled }
-        let latest = users.filter { $0.spec.task.container?.build != nil }.max {
-            $0.meta.updatedAt < $1.meta.updatedAt
-        }
-        return latest?.spec.task.container?.builds ?? labelled
+        return labelled
     }
 
     /// Whether nodes have got the name from a registry; a deploy before the first build is no sign of that.

@@ -22,7 +22,7 @@ extension ClusterState {
             let builds = spec.task.container?.builds,
             builds != old.template.value.spec.container?.builds,
             let node = old.node.flatMap({ find($0) })?.value,
-            let build = node.build(among: builds), node.level >= .images, node.mayHoldCode(of: spec)
+            let build = node.build(among: builds), node.mayHoldCode(of: spec)
         else { return nil }
         return build
     }

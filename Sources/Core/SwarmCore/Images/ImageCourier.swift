@@ -174,7 +174,7 @@ package struct ImageCourier: Engine, Sendable {
 
     private mutating func take(_ new: ImageDemand, at now: Moment) {
         // A deploy has brought a lost build back, which the last answers do not show.
-        let isOffered = demand.table?.lost.contains { new.table?.lost.contains($0) != true } == true
+        let isOffered = demand.table.lost.contains { !new.table.lost.contains($0) }
         if new.builds != demand.builds || isOffered {
             (generation, changedAt) = (generation + 1, now)
         }
@@ -323,7 +323,7 @@ package struct ImageCourier: Engine, Sendable {
 
     /// A build counts as lost only once all nodes have answered, and as found at the first answer.
     private mutating func record(_ lost: [ImageBuild], at now: Moment) {
-        guard let known = demand.table?.lost else { return }
+        let known = demand.table.lost
         let isCertain =
             demand.isSettled && !demand.nodes.isEmpty
             && demand.nodes.allSatisfy { isInformed($0.id) && holders[$0.id]?.stock != nil }
@@ -359,7 +359,7 @@ package struct ImageCourier: Engine, Sendable {
             $0.architecture != node.description?.architectures.first
         }
         .flatMap { demand.builds[$0] ?? [] }
-        let known = (demand.table?.known ?? []).filter { !$0.isKept }.flatMap { known in
+        let known = demand.table.known.filter { !$0.isKept }.flatMap { known in
             known.builds.map { ($0.digest, known.name) }
         }
         survey.names = Dictionary(

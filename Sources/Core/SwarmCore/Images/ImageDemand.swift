@@ -19,8 +19,7 @@ struct ImageDemand: Sendable {
     /// The nodes that can take part, managers first.
     private(set) var nodes: [Node] = []
 
-    /// Nil while some managers do not know it.
-    private(set) var table: BuildTable?
+    private(set) var table = BuildTable()
     private(set) var isRestored = false
     /// Whether each node is known to be up or down.
     private(set) var isSettled = false
@@ -32,10 +31,10 @@ struct ImageDemand: Sendable {
     init(_ state: ClusterState) {
         var (needs, awaited) = (Set<Need>(), Set<Need>())
         let able = state.allNodes.filter {
-            $0.status.state == .ready && $0.level >= .images && $0.description?.problem == nil
+            $0.status.state == .ready && $0.takesCalls && $0.description?.problem == nil
         }
         nodes = able.filter { $0.role == .manager } + able.filter { $0.role != .manager }
-        table = state.rulesVersion >= .volumes ? state.builds : nil
+        table = state.builds
         isRestored = state.volumes.common.isRestored
         isSettled = !state.nodes.contains {
             ![.ready, .down].contains($0.value.value.status.state)

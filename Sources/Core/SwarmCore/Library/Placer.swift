@@ -77,7 +77,7 @@ public struct Placer: Sendable {
 
     private static let replicasMax = 1_000_000
 
-    private var state = ClusterState()
+    private var state = ClusterState.new
     private var ids: IDGenerator
 
     /// Creates a placer without nodes; `seed` decides ties and the strategy `random`.

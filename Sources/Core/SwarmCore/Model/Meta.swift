@@ -146,13 +146,7 @@ package struct Labels: Hashable, Sendable, ExpressibleByDictionaryLiteral {
     }
 
     private func place(of key: String) -> Int {
-        var low = 0
-        var high = entries.count
-        while low < high {
-            let middle = (low + high) / 2
-            if entries[middle].key < key { low = middle + 1 } else { high = middle }
-        }
-        return low
+        entries.partitioningIndex { $0.key >= key }
     }
 }
 

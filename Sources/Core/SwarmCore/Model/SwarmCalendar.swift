@@ -80,8 +80,7 @@ extension ClusterState {
 
     /// Why a manager whose clock shows this date issues no certificate: its grace would be over at once.
     package func refusalToSign(at date: Timestamp) -> SessionRefusal? {
-        guard rulesVersion >= .calendar,
-            calendar.date(at: requests.newestTime).duration(since: date) > Self.issuerLagMax
+        guard calendar.date(at: requests.newestTime).duration(since: date) > Self.issuerLagMax
         else { return nil }
         return SessionRefusal(
             .later,
@@ -89,9 +88,8 @@ extension ClusterState {
         )
     }
 
-    /// For how long managers have run since a certificate has expired; nil under older rules.
-    func timeRun(after validity: ClosedRange<Timestamp>) -> Duration? {
-        guard rulesVersion >= .calendar else { return nil }
+    /// For how long managers have run since a certificate has expired.
+    func timeRun(after validity: ClosedRange<Timestamp>) -> Duration {
         let now = requests.newestTime
         // Twice, since `refusalToSign` knows the swarm's time only by its last request.
         let dates =

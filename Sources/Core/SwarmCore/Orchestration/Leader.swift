@@ -95,7 +95,7 @@ package struct Leader: ~Copyable, Engine {
         at now: Moment,
         seed: UInt64
     ) {
-        self.state = state.withVolumeRecords
+        self.state = state
         let newest = state.newestTime
         clock = ClusterClock(time: max(time, newest), at: now)
         calendar = CalendarKeeper(after: newest)
@@ -116,11 +116,11 @@ package struct Leader: ~Copyable, Engine {
         case .applied(let state, let changes?):
             // New rules are news, although they may change no object.
             let hasNewRules = state.rulesVersion != self.state.rulesVersion
-            self.state = state.withVolumeRecords
+            self.state = state
             if changes.isEmpty, !hasNewRules { return }
             note(changes, at: now)
         case .applied(let state, nil):
-            self.state = state.withVolumeRecords
+            self.state = state
             clock.note(state.newestTime, at: now)
             orchestrator = Orchestrator(state)
             scheduler = Scheduler(state)
@@ -144,13 +144,7 @@ package struct Leader: ~Copyable, Engine {
             return
         case .left(let node): watch.leave(node)
         case .keyBytes(let bytes): keyRotation.offer(bytes)
-        case .calendar(let date) where state.rulesVersion >= .calendar:
-            calendar.note(date, at: clock.time(at: now))
-        case .calendar(let time):
-            let ahead = time.duration(since: clock.time(at: now))
-            if ahead <= .zero { return }
-            clock.note(time, at: now)
-            keyRotation.begin = keyRotation.begin.advanced(by: ahead)
+        case .calendar(let date): calendar.note(date, at: clock.time(at: now))
         }
         turn(at: now)
     }
@@ -178,6 +172,7 @@ package struct Leader: ~Copyable, Engine {
         if let postponedUntil { return (postponedUntil, .postponed) }
         if isWaiting { return nil }
         if refusals.until > lastTurn { return (refusals.until, .due) }
+        if state.hasOutdatedRules { return (watch.nextLook, .due) }
         if orchestrator.hasMore { return (lastTurn, .due) }
         let due = [
             orchestrator.nextDue, allocation.due, scheduler.nextDue, keyRotation.due(in: state),
@@ -228,6 +223,7 @@ package struct Leader: ~Copyable, Engine {
             propose([.raiseRules(rules)], at: time)
             return
         }
+        if state.hasOutdatedRules { return hold(at: time) }
         // Alone too, since schedules depend on it.
         if let step = calendar.proposal(for: state) { return propose([step], at: time) }
         var commands = watch.proposals(for: state)
@@ -254,6 +250,19 @@ package struct Leader: ~Copyable, Engine {
             max: Self.commandsMax - commands.count,
             leaving: leaving
         )
+        if !commands.isEmpty { propose(commands, at: time) }
+    }
+
+    /// The turn during an `UpgradeHold` by the rules; standalone containers still need addresses.
+    private mutating func hold(at time: Timestamp) {
+        var commands = watch.proposals(for: state)
+        commands +=
+            Allocator.turn(
+                for: state,
+                former: allocation.former,
+                at: time,
+                commandsMax: Self.commandsMax - commands.count
+            ).commands
         if !commands.isEmpty { propose(commands, at: time) }
     }
 

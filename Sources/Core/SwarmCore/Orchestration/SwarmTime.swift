@@ -31,7 +31,7 @@ package struct SwarmTime: Sendable {
             at: now
         )
         (self.isAlone, self.isLeading) = (isAlone, isLeading)
-        calendar = state.rulesVersion >= .calendar ? state.cluster?.value.calendar : nil
+        calendar = state.cluster?.value.calendar
     }
 
     /// The time for this manager's commands, and for the start of its leader term.

@@ -3,7 +3,6 @@ package struct DeployEnd: Hashable, Sendable, Codable {
     let services: [String]
     /// The version of the state before its first change.
     let since: UInt64
-    /// Missing from an older command.
     var options: Deploy.Options?
 }
 
@@ -20,17 +19,12 @@ extension ClusterState {
                     end.options?.recreated.contains(service.name) == true
                     && hasTask(service, from: Version(end.since))
                 let restarts = isForced || hasExited(service, by: Version(end.since))
-                guard rulesVersion >= .projects else {
-                    var spec = service.spec
-                    spec.task.forceUpdate &+= 1
-                    return restarts ? [.updateService(service.id, service.meta.version, spec)] : []
-                }
                 let skipped = service.spec.annotations.dependencies.filter {
                     end.options?.leftOut.contains($0) == true
                 }
                 return [.finishDeploy(service.id, restarts: restarts)]
                     + (service.isStopped ? [.setStopped(service.id, false)] : [])
-                    + (skipped.isEmpty || rulesVersion < .stops
+                    + (skipped.isEmpty
                         ? [] : [.skipOrder(service.id, skipped)])
             }
     }

@@ -2,7 +2,7 @@
 extension ClusterState {
     /// The `begin` of a move, with the services that it has to leave behind.
     func leavingEnded(_ change: VolumeChange) -> VolumeChange {
-        guard rulesVersion >= .oneShots, change.step == .begin, let target = node(change.node)
+        guard change.step == .begin, let target = node(change.node)
         else { return change }
         let named = change.takeOver?.services ?? [change.slot.service]
         var change = change

@@ -10,10 +10,6 @@ extension ClusterState {
 
     /// Why a manager must not create one; the homes of its volumes are checked as for any container.
     package func refusal(ofOneOff container: WritingContainer, on node: NodeID) -> String? {
-        guard rulesVersion >= .stops else {
-            return
-                "a manager is too old for 'docker compose run'; upgrade Waggle on all managers first"
-        }
         let project = container.labels[ComposeLabel.project] ?? ""
         for service in services(ofProject: project) {
             let name = service.spec.annotations.composeName

@@ -15,7 +15,7 @@ extension ClusterState {
 
     /// The problem of a first slot whose volume is split; it returns when an accepted copy loses its task.
     func splitProblem(of use: VolumeUse) -> Complaint? {
-        guard rulesVersion >= .projects, use.slot.slot == 1 else { return nil }
+        guard use.slot.slot == 1 else { return nil }
         let others = usesApart(from: use).filter { !$0.isAccepted || tasks(in: $0.slot).isEmpty }
         if others.isEmpty { return nil }
         let nodes = Set(([use] + others).map(\.node)).sorted()

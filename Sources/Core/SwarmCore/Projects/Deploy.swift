@@ -110,13 +110,6 @@ package struct Deploy: Engine, Sendable {
         if [.find, .survey].contains(request.phase), !status.obstacles.isEmpty {
             return end(.refused(status.obstacles))
         }
-        if request.phase == .survey, status.heldVolumes == nil {
-            return end(
-                .refused([
-                    "this manager is too old to keep the volumes that Compose would keep; upgrade Waggle here, and restart it"
-                ])
-            )
-        }
         for note in status.notes where shown.updateValue("", forKey: note) == nil {
             outputs.append(.note(note))
         }

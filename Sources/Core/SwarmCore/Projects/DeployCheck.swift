@@ -74,7 +74,7 @@ package struct DeployCheck: Sendable {
         for other in before.allNodes where !newVolumes.isEmpty {
             questions[other.id, default: DataInspection()].volumes += newVolumes.keys.sorted()
         }
-        questions = questions.filter { before.node($0.key).map(before.canInspect) == true }
+        questions = questions.filter { before.node($0.key)?.reportsVolumes == true }
     }
 
     private mutating func plan(_ wanted: TakeOver, acceptsDifference: Bool) {
@@ -82,12 +82,10 @@ package struct DeployCheck: Sendable {
         for index in takeOver.paths.indices where acceptsDifference {
             takeOver.paths[index].isCompared = false
         }
-        if let why = state.obstacle(to: takeOver)
-            ?? takeOver.repetition(besides: written, in: state)
-        {
+        if let why = state.obstacle(to: takeOver) {
             return known.refusals.append("project \(takeOver.stack): \(why)")
         }
-        if takeOver.services.isEmpty || acceptsDifference && state.rulesVersion < .projects {
+        if takeOver.services.isEmpty {
             return
         }
         do {
@@ -225,16 +223,11 @@ package struct DeployCheck: Sendable {
     private func uncheckedNodes(_ answers: [NodeID: DataInspection.Answer]) -> [String] {
         guard written.contains(where: { VolumeWriter($0.template.value) != nil }) else { return [] }
         return state.allNodes.compactMap { other in
-            if state.canInspect(other), questions[other.id] == nil || answers[other.id] != nil {
+            if other.reportsVolumes, questions[other.id] == nil || answers[other.id] != nil {
                 return nil
             }
             let why =
-                other.status.state == .down
-                ? "it is down"
-                : other.level < .inspections
-                    ? "it has an older Waggle"
-                    : state.rulesVersion < .projects
-                        ? "a manager has an older Waggle" : "it does not answer"
+                other.status.state == .down ? "it is down" : "it does not answer"
             return
                 "\(other.callName) was not checked for containers that write to the project's volumes, since \(why)"
         }

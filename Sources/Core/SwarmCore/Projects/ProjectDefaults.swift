@@ -27,7 +27,7 @@ package enum ProjectDefaults {
 
 extension ServiceSpec {
     /// The spec without the default labels that `old` lacks.
-    package func withoutDefaults(missingIn old: Service?) -> ServiceSpec {
+    private func withoutDefaults(missingIn old: Service?) -> ServiceSpec {
         var spec = self
         let marked = (annotations.labels[ProjectDefaults.marker] ?? "").split(separator: ",")
         for (key, _, _) in ProjectDefaults.labels

@@ -8,8 +8,7 @@ extension TakeOver {
     /// What both nodes are asked; nothing once the old one was removed.
     func questions(to target: NodeID, in state: ClusterState) -> [NodeID: DataInspection] {
         var all: [NodeID: DataInspection] = [:]
-        for path in paths where path.isCompared && state.node(source).map(state.canInspect) == true
-        {
+        for path in paths where path.isCompared && state.node(source)?.reportsVolumes == true {
             all[source, default: DataInspection()].paths.append(path.old)
             all[target, default: DataInspection()].paths.append(path.new)
         }
@@ -66,13 +65,6 @@ extension TakeOver {
             return service.spec.mode == .global
                 ? "docker service rm \(service.name)" : "docker service scale \(service.name)=0"
         }
-    }
-}
-
-extension ClusterState {
-    /// Whether a node is up, and it and all managers know a `DataInspection`.
-    func canInspect(_ node: Node) -> Bool {
-        rulesVersion >= .projects && node.level >= .inspections && node.reportsVolumes
     }
 }
 

@@ -108,21 +108,6 @@ package struct TakeOver: Hashable, Sendable, Codable {
         return new
     }
 
-    /// Why it has to wait for an upgrade: earlier rules would repeat a command that is not `written`.
-    func repetition(besides written: [Service], in state: ClusterState) -> String? {
-        guard state.rulesVersion < .oneShots else { return nil }
-        let repeated = services.compactMap { state.service(named: $0) }.first { service in
-            guard let ended = EndedCommand(service, in: state) else { return false }
-            let isSafe =
-                service.spec.mode?.isJob == true && service.spec.mode != .globalJob
-                && ended.hasSucceeded
-            return !isSafe && !written.contains { $0.id == service.id }
-        }
-        return repeated.map {
-            "\($0.spec.annotations.composeName) has ended, and would run again; upgrade Waggle on all managers first, or run 'docker service rm \($0.name)'"
-        }
-    }
-
     /// The command that begins it.
     package func change(to target: NodeID, id: UInt64) -> VolumeChange {
         var change = VolumeChange(

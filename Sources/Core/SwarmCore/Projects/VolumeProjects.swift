@@ -57,7 +57,7 @@ extension ClusterState {
 
     /// The commands by which a deploy overrules what earlier ones have called external.
     func ownerChanges(by written: [Service], external: [String]) -> [Command] {
-        guard rulesVersion >= .stops, let project = written.first?.spec.annotations.stack else {
+        guard let project = written.first?.spec.annotations.stack else {
             return []
         }
         let own = written.flatMap { service in

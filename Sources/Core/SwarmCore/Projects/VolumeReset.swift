@@ -72,10 +72,10 @@ package struct VolumeReset: Sendable {
         self.init(Set(homes.map(\.name)).sorted(), in: before)
     }
 
-    /// What to ask the nodes first; an older leader would not pass the call on.
+    /// What to ask the nodes first.
     package var questions: [NodeID: Question] {
-        guard !names.isEmpty, state.rulesVersion >= .oneShots else { return [:] }
-        let nodes = state.allNodes.filter { $0.reportsVolumes && $0.level >= .resets }
+        guard !names.isEmpty else { return [:] }
+        let nodes = state.allNodes.filter(\.reportsVolumes)
         return Dictionary(uniqueKeysWithValues: nodes.map { ($0.id, Question(names: names)) })
     }
 
@@ -109,12 +109,8 @@ package struct VolumeReset: Sendable {
     package var refusals: [String] {
         forgotten.compactMap { record in
             guard let node = state.node(record.node), replies[node.id] == nil else { return nil }
-            let way =
-                node.level < .resets
-                ? "is too old to set it aside; run 'docker volume rm \(record.name)' there, or upgrade Waggle"
-                : "does not answer; start that node and its engine, or if it is gone for good, run 'docker node rm \(node.id)'"
             return
-                "the volume \(record.name) was deleted, but \(node.callName) has an outdated copy, and \(way)"
+                "the volume \(record.name) was deleted, but \(node.callName) has an outdated copy, and does not answer; start that node and its engine, or if it is gone for good, run 'docker node rm \(node.id)'"
         }
     }
 

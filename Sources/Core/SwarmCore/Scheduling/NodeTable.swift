@@ -1,3 +1,5 @@
+import Base
+
 /// All nodes with their loads, each at a fixed index, and a log of changed nodes.
 ///
 /// With the log, sorted candidates are updated without a scan of all nodes. Its older half is
@@ -80,12 +82,6 @@ struct NodeTable: Sendable {
     /// The first position in `order` whose node's id is not less than this one.
     private func position(of id: NodeID) -> Int {
         if let last = order.last, loads[last].node.value.id < id { return order.count }
-        var low = 0
-        var high = order.count
-        while low < high {
-            let middle = (low + high) / 2
-            if loads[order[middle]].node.value.id < id { low = middle + 1 } else { high = middle }
-        }
-        return low
+        return order.partitioningIndex { loads[$0].node.value.id >= id }
     }
 }

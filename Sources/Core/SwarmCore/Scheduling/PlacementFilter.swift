@@ -132,7 +132,10 @@ struct NodeFilter: Sendable {
         if node.status.state != .ready {
             lacks.append("it is not ready")
         } else if node.spec.availability != .active {
-            lacks.append(node.spec.availability == .drain ? "it is drained" : "it is paused")
+            lacks.append(
+                node.spec.availability == .drain
+                    ? OperatorDecision.drainedNode.rawValue : "it is paused"
+            )
         } else if let problem = node.description?.problem {
             lacks.append("it cannot run tasks: \(problem)")
         }

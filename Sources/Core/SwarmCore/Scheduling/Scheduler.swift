@@ -84,7 +84,7 @@ package struct Scheduler: Sendable {
         guard !mounting.isEmpty, mounting.contains(id) else { return hold(id, &turn) }
         guard turn.volumes.prepared.insert(id).inserted else { return }
         hold(id, &turn)
-        guard turn.state.rulesVersion >= .homes, let service = turn.state.find(id),
+        guard let service = turn.state.find(id),
             let number = services.place(of: id)
         else { return }
         placeAtData(service, number, &turn)

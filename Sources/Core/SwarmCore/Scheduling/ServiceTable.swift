@@ -1,3 +1,4 @@
+import Base
 import DequeModule
 
 /// The data about a service that affects the placement of its tasks.
@@ -140,13 +141,7 @@ struct WaitingGroup: Sendable {
 
     /// The index of the first task for which `isBefore` is false.
     private func place(where isBefore: (WaitingTask) -> Bool) -> Int {
-        var low = 0
-        var high = tasks.count
-        while low < high {
-            let middle = (low + high) / 2
-            if isBefore(tasks[middle]) { low = middle + 1 } else { high = middle }
-        }
-        return low
+        tasks.partitioningIndex { !isBefore($0) }
     }
 }
 

@@ -122,12 +122,12 @@ extension ClusterState {
         {
             let flaw = record.mark.kind == .unfinished ? "unfinished" : "outdated"
             return
-                "the copy on \(record.hostname) is \(flaw); start the node that has the current one, or use this one with \(choice)"
+                "the copy on \(record.hostname) is \(flaw); start the node that has the current one\(OperatorDecision.flawedCopy)\(choice)"
         }
         if record.isMissing || record.wasLost, isPinned(mount, on: record.node) {
             return nodes[record.node] == nil
-                ? "it was removed; that node has left the swarm, so run \(freshStart(of: slot))"
-                : "it was removed; to start with what is there now, run 'waggle volume accept \(name(of: slot))'"
+                ? "\(OperatorDecision.removedVolume)\(OperatorDecision.removedNode), so run \(freshStart(of: slot))"
+                : "\(OperatorDecision.removedVolume)to start with what is there now, run 'waggle volume accept \(name(of: slot))'"
         }
         guard record.isMoved, let source = unmarkedSource(of: record) else { return nil }
         return
@@ -160,7 +160,7 @@ extension ClusterState {
 
     /// Whether the slots of a service keep to their data.
     func keepsData(_ service: Service) -> Bool {
-        guard rulesVersion >= .homes, let user = volumeUser(named: service.name) else {
+        guard let user = volumeUser(named: service.name) else {
             return false
         }
         let first = volumes.slots(of: service.name).first { _ in true }
@@ -171,7 +171,7 @@ extension ClusterState {
 
     /// Whether the nodes have to be asked for their volumes before a task is placed.
     func needsSurvey(_ mounts: [DataMount], of slot: ServiceSlot, _ user: VolumeUser) -> Bool {
-        rulesVersion >= .volumes && !user.isGlobal
+        !user.isGlobal
             && mounts.contains { mount in
                 let use = volumes.use(of: mount.name, by: slot)
                 return mount.name.isVolumeName && use?.isHeld != true

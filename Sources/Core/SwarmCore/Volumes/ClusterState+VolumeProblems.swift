@@ -61,7 +61,7 @@ extension ClusterState {
                     fix: "restore it if you can, then run 'waggle volume accept \(user.name)'"
                 )
             }
-            if rulesVersion >= .pins, let other = passedOver(mount, by: user, &copies),
+            if let other = passedOver(mount, by: user, &copies),
                 countTasks(of: user.service.value.id, where: { $0.value.isServing }) > 0
             {
                 complaints.append(
@@ -78,7 +78,7 @@ extension ClusterState {
         for (slot, uses) in user.isGlobal ? SortedMap() : volumes.slots(of: user.name) {
             for (name, use) in uses {
                 guard let mount = user.mount(name, inSlot: slot) else { continue }
-                let isKnown = use.isAccepted && rulesVersion < .pins || !named.insert(name).inserted
+                let isKnown = !named.insert(name).inserted
                 let diverged = copies.diverged[name]?.first { $0.mark.data == use.data }
                 let other =
                     (use.isWriter ? diverged?.hostname : nil)

@@ -143,7 +143,7 @@ struct DataPlacer {
         }
         return .wait(
             .waitsForHome,
-            "its volumes are on different nodes: \(places.joined(separator: ", ")); bring them together with 'waggle volume move \(turn.state.name(of: task.value.serviceSlot)) NODE'"
+            "its volumes are on different nodes: \(places.joined(separator: ", "))\(OperatorDecision.scatteredVolumes)'waggle volume move \(turn.state.name(of: task.value.serviceSlot)) NODE'"
         )
     }
 
@@ -182,7 +182,7 @@ struct DataPlacer {
         let hostnames = records.map(\.hostname).sorted().prefix(10).joined(separator: ", ")
         return .wait(
             .waitsForHome,
-            "its volume \(need.mount.name) has data on \(hostnames); choose one with 'waggle volume move --no-copy \(turn.state.name(of: task.value.serviceSlot)) NODE'"
+            "its volume \(need.mount.name) has data on \(hostnames)\(OperatorDecision.severalCopies)'waggle volume move --no-copy \(turn.state.name(of: task.value.serviceSlot)) NODE'"
         )
     }
 
@@ -246,7 +246,7 @@ struct DataPlacer {
         }
         return Self.waiting(
             for: [record],
-            "\(twin.name) writes to it with the same image and command; remove \(twin.name), or give \(user.name) the label \(ServiceLabel.volumes)=shared"
+            "\(twin.name)\(OperatorDecision.secondWriter) and command; remove \(twin.name), or give \(user.name) the label \(ServiceLabel.volumes)=shared"
         )
     }
 
@@ -282,7 +282,8 @@ struct DataPlacer {
             let isExpected = turn.state.expectedNodes.contains { $0.id == id }
             return mustWait
                 ? waiting(
-                    "that node \(isExpected ? "has not joined yet" : "has left the swarm")",
+                    isExpected
+                        ? "that node has not joined yet" : OperatorDecision.removedNode.rawValue,
                     isGone: true
                 ) : nil
         }

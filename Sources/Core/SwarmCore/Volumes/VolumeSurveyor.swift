@@ -134,7 +134,6 @@ package struct VolumeSurveyor: Engine, Sendable {
 
     private mutating func take(_ new: ClusterState) {
         state = new
-        guard new.rulesVersion >= .volumes else { return }
         let records = Dictionary(
             grouping: new.volumes.allRecords.filter(\.name.isVolumeName),
             by: \.node
@@ -172,8 +171,7 @@ package struct VolumeSurveyor: Engine, Sendable {
                     && ($0.stage != .planned || $0.mark.generation > 0)
             }
             reporter.occasion.waiting = waiting[id] ?? []
-            if new.rulesVersion >= .pins,
-                let joinedAt = namesakes[node.value.hostname]?.first(where: { $1 != id })?.0,
+            if let joinedAt = namesakes[node.value.hostname]?.first(where: { $1 != id })?.0,
                 records[id]?.contains(where: { $0.aliveAfter < joinedAt }) == true
             {
                 reporter.occasion.namesake = joinedAt
@@ -273,9 +271,9 @@ extension VolumeSighting {
 }
 
 extension Node {
-    /// Whether it is alive, has an engine, and knows the question.
+    /// Whether it is alive, and has said that it has an engine.
     var reportsVolumes: Bool {
-        status.state != .down && level >= .marks && description?.problem == nil
+        status.state != .down && description != nil && description?.problem == nil
     }
 }
 

@@ -7,8 +7,6 @@ package struct StandaloneTask: Hashable, Sendable {
     package var container: String
     /// Whether it waits at the gate after each start; one that was connected later does not.
     package var hasGate = false
-    /// The id of its `PauseContainer`, if it has one.
-    package var pause: String?
     /// One for each of its networks of the swarm.
     package var requests: [AttachmentRequest] = []
     /// Whether its user is starting it, so that it needs its addresses although it is stopped.
@@ -55,7 +53,6 @@ struct StandaloneRun {
     /// Whether managers are asked for its addresses; nil until the engine has been asked.
     private var wantsAddresses: Bool?
     private(set) var container = TaskRun.Known.unseen(id: nil)
-    private(set) var pause = TaskRun.Known.unseen(id: nil)
     private var process = TaskRun.Process()
     private var ties = TaskRun.Ties(wired: .maybe, served: .maybe, announced: .maybe)
     private var wiring: Wiring?
@@ -102,15 +99,15 @@ struct StandaloneRun {
         doubt()
     }
 
-    /// Lets the engine be asked about both containers.
+    /// Lets the engine be asked about the container.
     mutating func doubt() {
-        (pause, container) = (.unseen(id: nil), .unseen(id: nil))
+        container = .unseen(id: nil)
         running?.isDoubtful = true
     }
 
-    /// Whether an event about one of its containers may have been lost.
+    /// Whether an event about its container may have been lost.
     func isContradicted(by survey: ContainerSurvey) -> Bool {
-        survey.contradicts(pause) || survey.contradicts(container)
+        survey.contradicts(container)
     }
 
     // MARK: Planning
@@ -118,31 +115,22 @@ struct StandaloneRun {
     /// `answers`: the managers' answer to each request, as far as there is one.
     mutating func nextStep(answers: [SwarmTask?]) -> Work.Step? {
         isWaiting = false
-        if pause.isUnseen || container.isUnseen {
-            return .look(container: task.container, pause: task.pause)
-        }
+        if container.isUnseen { return .look(container: task.container) }
         let refusal = answers.first { $0?.observed == .rejected } ?? nil
         if let refusal, !isRefused {
             (problem, isRefused) = (StandaloneProblem(refusal: refusal.status.error), true)
         }
-        if let pauseProblem {
-            (problem, isRefused) = (StandaloneProblem(.other, pauseProblem), true)
-        }
         let isRunning = container.sight?.isRunning == true
-        // A user who waits gets the error. A restart policy has no such user, so it is repeated.
-        let isStarting = task.isHeld ? problem == nil : container.sight?.isDue == true && !isRefused
+        // A user who waits gets the error.
+        let isStarting = task.isHeld && problem == nil
         guard !isGone, isRunning || isStarting else { return stepToEnd() }
         // As in Docker, a container whose start has failed is not restarted.
         if isAtGate, isRefused, process.isReleased == .no {
             return .stop(container: task.container, graceSeconds: 0)
         }
         wantsAddresses = true
-        if let step = stepToStartPause {
-            wiring = nil
-            return step
-        }
         isWaiting = answers.contains { $0 == nil }
-        guard !isWaiting, let pid = pause.sight?.pid ?? container.sight?.pid, pid > 0 else {
+        guard !isWaiting, let pid = container.sight?.pid, pid > 0 else {
             return nil
         }
         let wanted = Wiring(
@@ -164,7 +152,6 @@ struct StandaloneRun {
                 isClosed: process.isReleased == .no
             )
         }
-        if container.sight?.isDue == true, !task.isHeld { return .start(container: task.container) }
         if !isRefused { problem = nil }
         return nil
     }
@@ -173,7 +160,7 @@ struct StandaloneRun {
         wiring = nil
         if ties != TaskRun.Ties() { return .unwire }
         wantsAddresses = false
-        return stepToEndPause
+        return nil
     }
 
     /// The container as the steps of tasks take it.
@@ -191,16 +178,15 @@ struct StandaloneRun {
         guard let running = running.take() else { return }
         switch (running.step, end) {
         case (let step, .failed(let failure)): return fail(step, failure, at: now, rules)
-        case (.look, .saw(let container, let pause)):
+        case (.look, .container(let container)):
             if running.isDoubtful { return }
-            (self.container, self.pause) = (.init(container), .init(pause))
+            self.container = .init(container)
             return follow(container?.pid ?? 0)
         case (.wire, _): ties.wired = .yes
         case (.serve, _): ties.served = .yes
         case (.announce, _): ties.announced = .yes
         case (.release, _): process.isReleased = .yes
         case (.unwire, _): ties = TaskRun.Ties()
-        case (.removePause, _): pause = .none
         default: doubt()
         }
         attempts = TaskRun.Attempts()

@@ -5,7 +5,7 @@ import Base
 /// Managers only grant an address on each network, as a task of the node.
 struct StandaloneWork {
     private var runs: SortedMap<TaskID, StandaloneRun> = SortedMap()
-    /// The runs by the ids of their containers and pause containers.
+    /// The runs by the ids of their containers .
     private var owners: [String: TaskID] = [:]
     /// The managers' answers to this node's requests.
     private var grants: [TaskID: SwarmTask] = [:]
@@ -34,7 +34,7 @@ struct StandaloneWork {
         for task in tasks where runs[task.id]?.task != task {
             if runs[task.id] == nil { runs[task.id] = StandaloneRun(task) }
             runs[task.id]?.change(to: task)
-            for container in [task.container, task.pause] { container.map { owners[$0] = task.id } }
+            owners[task.container] = task.id
         }
         (isKnown, hasNews) = (true, true)
     }

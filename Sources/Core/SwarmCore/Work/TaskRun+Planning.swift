@@ -13,7 +13,7 @@ extension TaskRun {
             hold(container)
             return nil
         }
-        if container.isUnseen || pause.isUnseen { return look }
+        if container.isUnseen { return look }
         if end == nil {
             if awaitsRestart(at: now) { return look }
             judge(rules)
@@ -23,7 +23,7 @@ extension TaskRun {
             ? stepForward(at: now, rules) : stepToEnd(at: now, rules, isLeaving: isLeaving)
     }
 
-    private var look: Work.Step { .look(container: container.id ?? name, pause: pause.id) }
+    private var look: Work.Step { .look(container: container.id ?? name) }
 
     /// Reports the place of a container outside of services, which its user starts and ends.
     private mutating func hold(_ container: String) {
@@ -64,6 +64,9 @@ extension TaskRun {
             case .exited(let code, let cause):
                 let suffix = cause.isEmpty ? "" : ": \(cause)"
                 fail("task: non-zero exit (\(code))" + suffix, hasRun: true)
+            case .created where sight.pause != nil,
+                .running where sight.pause != nil && isReplaceable:
+                fail("its container is from a build before 0.1.0", hasRun: sight.isRunning)
             case .running(let pid, _) where ![nil, 0, pid].contains(status.container?.pid):
                 fail("the container was restarted", hasRun: true)
             case .running(_, .unhealthy(let output)) where process.isReleased == .yes:
@@ -85,6 +88,11 @@ extension TaskRun {
         case .none: break
         case .unseen: preconditionFailure("task \(id) is judged by containers that were not seen")
         }
+    }
+
+    /// Whether another task follows if this one fails, and loses no progress of a job.
+    private var isReplaceable: Bool {
+        task?.jobIteration == nil && task?.template.value.spec.restart?.condition != .some(.none)
     }
 
     private func earlyStart(_ rules: Work.Rules) -> EarlyStart? {
@@ -120,7 +128,6 @@ extension TaskRun {
 
     private mutating func stepForward(at now: Moment, _ rules: Work.Rules) -> Work.Step? {
         enter(.preparing, "preparing")
-        if let step = stepWithoutPause() { return step }
         if container == .none, !files.isPulled { return .pull }
         files.areStored = true
         guard let sight = container.sight else { return .create }
@@ -133,7 +140,7 @@ extension TaskRun {
             return .start(container: sight.id)
         }
         enter(.starting, "starting")
-        if let step = stepToConnect(pause.sight?.pid ?? pid) { return step }
+        if let step = stepToConnect(pid) { return step }
         if process.isReleased != .yes {
             return .release(container: sight.id, pid: pid, isClosed: process.isReleased == .no)
         }
@@ -195,7 +202,6 @@ extension TaskRun {
         let isTied = ties != Ties()
         if isTied, now < limit { return .unwire }
         if let end, end.state > status.state { status = end }
-        if let id = pause.id { return .removePause(id) }
         if isTied { return .unwire }
         guard let id = container.id else { return files.areStored ? .removeFiles : nil }
         files.areStored = true

@@ -14,17 +14,15 @@ extension TaskRun {
             return
         }
         switch (running.step, end) {
-        case (.look, .saw(let container, let pause)):
-            (self.container, self.pause) = (Known(container), Known(pause))
         case (.wire, .wired(let ports)):
             ties.wired = .yes
             reporting.note.ports = ports
         case (.start, .gated(let sight)): (container, process.isReleased) = (Known(sight), .no)
         case (.start, .container(let sight)), (.release, .container(let sight)):
             (container, process.isReleased) = (Known(sight), .yes)
-        case (.create, .container(let sight)), (.stop, .container(let sight)):
+        case (.look, .container(let sight)), (.create, .container(let sight)),
+            (.stop, .container(let sight)):
             container = Known(sight)
-        case (.removePause, _): pause = .none
         case (.removeContainer, _): (container, files.areStored) = (.none, false)
         case (.removeFiles, _): files.areStored = false
         default: tie(running.step)
@@ -102,11 +100,7 @@ extension TaskRun {
     /// Lets the engine be asked about the container that the step concerns.
     private mutating func doubt(_ step: Work.Step) {
         switch step {
-        case .look:
-            container = .unseen(id: container.id)
-            if pause != .none { pause = .unseen(id: pause.id) }
-        case .removePause: pause = .unseen(id: pause.id)
-        case .create, .start, .release, .stop, .removeContainer:
+        case .look, .create, .start, .release, .stop, .removeContainer:
             container = .unseen(id: container.id)
         case .pull, .wire, .serve, .announce, .drain, .unwire, .removeFiles: break
         }
@@ -126,11 +120,8 @@ extension TaskRun {
     /// Takes over what an event says of a container; nil if it was removed.
     mutating func see(_ container: Work.ListedContainer, _ state: ContainerSight.State?) {
         let sight = state.map { Known.there(ContainerSight(id: container.id, state: $0)) } ?? .none
-        switch container.role {
-        case .pause where pause.id == container.id: pause = sight
-        case .task where self.container.id == container.id: self.container = sight
-        default: return
-        }
+        guard self.container.id == container.id else { return }
+        self.container = sight
         running?.isDoubtful = true
     }
 
@@ -138,9 +129,8 @@ extension TaskRun {
     mutating func review(_ survey: ContainerSurvey) -> Bool {
         // The step may have changed them; the next survey finds what remains.
         guard running == nil else { return false }
-        if survey.contradicts(pause) { pause = .unseen(id: pause.id) }
         if survey.contradicts(container) { container = .unseen(id: container.id) }
-        return pause.isUnseen || container.isUnseen
+        return container.isUnseen
     }
 }
 
@@ -165,7 +155,7 @@ extension Work.Step {
         case .drain: "withdrawing the names failed: "
         case .stop: "stopping the container failed: "
         case .unwire: "disconnecting the networks failed: "
-        case .removePause, .removeContainer: "removing the container failed: "
+        case .removeContainer: "removing the container failed: "
         case .removeFiles: "removing the secrets failed: "
         case .start, .wire, .serve, .release, .announce: errorPrefix
         }

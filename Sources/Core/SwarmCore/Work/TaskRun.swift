@@ -109,7 +109,6 @@ struct TaskRun {
     /// What this node reports of the task.
     var status: TaskStatus
     var container = Known.none
-    var pause = Known.none
     var process = Process()
     var ties = Ties()
     var files = Files()
@@ -195,7 +194,7 @@ struct TaskRun {
 
     /// Whether nothing of a deleted task is left.
     var isOver: Bool {
-        task == nil && running == nil && pause == .none && container == .none && ties == Ties()
+        task == nil && running == nil && container == .none && ties == Ties()
             && !files.areStored
     }
 
@@ -205,7 +204,6 @@ struct TaskRun {
     var current: SwarmTask? {
         guard var task else { return nil }
         task.status.container = status.container
-        addPauseHostname(to: &task)
         return task
     }
 

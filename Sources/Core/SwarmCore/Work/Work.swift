@@ -213,10 +213,7 @@ package struct Work: ~Copyable, Engine {
             if isFirst, runs[task.id]?.task == nil {
                 // The engine may have listed its containers before.
                 var run = TaskRun(task.id, task, isOld: true)
-                if let found = runs[task.id] {
-                    run.pause = found.pause
-                    run.container = found.container
-                }
+                if let found = runs[task.id] { run.container = found.container }
                 runs[task.id] = run
             }
             take(task, at: now)
@@ -310,7 +307,6 @@ package struct Work: ~Copyable, Engine {
         guard case .listing(let early) = link else { return }
         link = .here(nextSurvey: now.advanced(milliseconds: rules.surveyMilliseconds))
         for id in runs.keys.sorted() {
-            runs[id]?.pause = .none
             runs[id]?.container = .none
             changed.append(id)
         }
@@ -324,18 +320,14 @@ package struct Work: ~Copyable, Engine {
         for id in runs.keys.sorted() where runs[id]?.review(survey) == true { changed.append(id) }
         for container in survey.own {
             let run = runs[container.task]
-            let known = container.role == .pause ? run?.pause : run?.container
-            if run?.running == nil, known?.id == nil { find(container) }
+            if run?.running == nil, run?.container.id == nil { find(container) }
         }
     }
 
     private mutating func find(_ container: ListedContainer) {
         let id = container.task
         var run = runs[id] ?? TaskRun(id, nil, isOld: true)
-        switch container.role {
-        case .pause: run.pause = .unseen(id: container.id)
-        case .task: run.container = .unseen(id: container.id)
-        }
+        run.container = .unseen(id: container.id)
         runs[id] = run
         changed.append(id)
     }
@@ -346,9 +338,8 @@ package struct Work: ~Copyable, Engine {
         if case .listing(let early) = link { link = .listing(early: early + [container]) }
         guard case .here = link else { return }
         if let run = runs[container.task] {
-            let known = container.role == .pause ? run.pause : run.container
             if run.running?.step == .create { return }
-            if known.id == container.id, known.sight?.hasExited != true { return }
+            if run.container.id == container.id, run.container.sight?.hasExited != true { return }
         }
         find(container)
     }

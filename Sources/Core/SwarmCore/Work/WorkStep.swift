@@ -3,10 +3,10 @@ import Base
 extension Work {
     /// One action for one task, which the driver carries out.
     package enum Step: Hashable, Sendable {
-        /// Find out whether the task's container and its `PauseContainer` exist, and their states.
+        /// Find out whether the task's container exists, and its state.
         ///
-        /// The names are ids where these are known.
-        case look(container: String?, pause: String?)
+        /// The name is an id where that is known.
+        case look(container: String?)
         /// Pull the image, unless it is there under its digest; one that is there is also used if
         /// its pull fails. A local build is never pulled: the task waits for its copy.
         case pull
@@ -30,8 +30,6 @@ extension Work {
         case stop(container: String, graceSeconds: Int64)
         /// Remove the interfaces, routes and resolver.
         case unwire
-        /// Kill and remove a `PauseContainer`.
-        case removePause(String)
         case removeContainer(String)
         /// Remove the secrets and configs of a task that has no container.
         case removeFiles
@@ -46,8 +44,6 @@ extension Work {
     /// The result of a step.
     package enum StepEnd: Hashable, Sendable {
         case done
-        /// The result of `look`; nil for a container that does not exist.
-        case saw(container: ContainerSight?, pause: ContainerSight?)
         /// The task is connected; these ports of the node lead to it.
         case wired([PortConfig])
         /// The state after a step on a container; nil if it does not exist.
@@ -80,21 +76,13 @@ extension Work {
         }
     }
 
-    /// Whether a container is the task's own, or its `PauseContainer`.
-    package enum Role: Hashable, Sendable {
-        case task
-        case pause
-    }
-
     /// A container with the label of a task, from a list of all containers.
     package struct ListedContainer: Hashable, Sendable {
         package var task: TaskID
-        package var role: Role
         package var id: String
 
-        package init(task: TaskID, role: Role, id: String) {
+        package init(task: TaskID, id: String) {
             self.task = task
-            self.role = role
             self.id = id
         }
     }
@@ -125,8 +113,8 @@ package struct ContainerSight: Hashable, Sendable {
 
     package var id: String
     package var state: State
-    /// Whether its restart policy has failed to start it, since its `PauseContainer` was stopped.
-    package var isDue = false
+    /// The container whose network it uses; only builds before 0.1.0 gave tasks such a pause container.
+    package var pause: String?
     /// Whether it has exited, and was started before the engine or the machine last was.
     package var predatesEngine = false
 
@@ -164,7 +152,7 @@ extension Work.Step {
     var isForward: Bool {
         switch self {
         case .pull, .create, .start, .wire, .serve, .release, .announce: true
-        case .look, .drain, .stop, .unwire, .removePause, .removeContainer, .removeFiles: false
+        case .look, .drain, .stop, .unwire, .removeContainer, .removeFiles: false
         }
     }
 }

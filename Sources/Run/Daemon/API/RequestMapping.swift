@@ -7,9 +7,7 @@ import Names
 /// Converts requests of the API and the configuration file to values of Core, and back.
 enum RequestMapping {
     static func freshID() -> String {
-        let digits = String(KernelRandom.uint64() >> 16, radix: 16)
-        return String(repeating: "0", count: EndpointAddition.generatedIDDigits - digits.count)
-            + digits
+        (KernelRandom.uint64() >> 16).hexadecimal(digits: EndpointAddition.generatedIDDigits)
     }
 
     /// Throws: `SystemError` if a process in the request cannot be inspected.

@@ -64,7 +64,6 @@ extension Configuration {
         let addresses = [request.ip.map { "\($0)" }, request.ip6.map { "\($0)" }, request.target]
         let text = ([request.network, request.name] + addresses.compactMap { $0 })
             .joined(separator: " ")
-        let digits = String(NameHash.of(Array(text.utf8), seed: 0) >> 16, radix: 16)
-        return "file-" + String(repeating: "0", count: 12 - digits.count) + digits
+        return "file-" + (NameHash.of(Array(text.utf8), seed: 0) >> 16).hexadecimal(digits: 12)
     }
 }

@@ -47,7 +47,7 @@ package struct GossipFiles: Sendable {
     @discardableResult
     func replaceID() throws(SystemError) -> [UInt8] {
         let id = KernelRandom.bytes(NodeMeta.idBytes)
-        try DurableFile.replace(idPath, with: Array((Hexadecimal.text(id) + "\n").utf8))
+        try DurableFile.replace(idPath, with: Array((id.hexadecimal() + "\n").utf8))
         return id
     }
 
@@ -61,7 +61,7 @@ package struct GossipFiles: Sendable {
         } catch {
             return error.isNoSuchFile ? TableTimes.none : nil
         }
-        guard let document = try? JSONValue(parsing: bytes),
+        guard let document = try? JSONValue(file: bytes),
             let networks = document["networks"]?.intValue.flatMap({ UInt64(exactly: $0) }),
             let tables = document["tables"]?.intValue.flatMap({ UInt64(exactly: $0) }),
             let isFinal = document["final"]?.boolValue
@@ -82,7 +82,7 @@ package struct GossipFiles: Sendable {
     /// Where other members were before the start; empty if nothing is known.
     func members() -> [SocketEndpoint] {
         guard let bytes = try? TextFile.bytes(path: membersPath, bytesMax: Self.bytesMax),
-            let document = try? JSONValue(parsing: bytes)
+            let document = try? JSONValue(file: bytes)
         else { return [] }
         return (document["members"]?.arrayValue ?? []).compactMap(\.stringValue)
             .compactMap { SocketEndpoint($0) }
@@ -129,7 +129,7 @@ package struct GossipFiles: Sendable {
             if error.isNoSuchFile { return nil }
             throw error
         }
-        var reader = try ObjectReader(try JSONValue(parsing: bytes))
+        var reader = try ObjectReader(try JSONValue(file: bytes))
         let texts = try reader.strings("keys") ?? []
         try reader.finish()
         return try KeyRing(try texts.map { try SecretKey(base64: $0) })
@@ -149,15 +149,8 @@ extension SecretKey {
     }
 }
 
-/// Converts bytes to hexadecimal text and back.
+/// Reads hexadecimal text.
 enum Hexadecimal {
-    static func text(_ bytes: some Sequence<UInt8>) -> String {
-        bytes.map { byte in
-            let digits = String(byte, radix: 16)
-            return digits.count == 1 ? "0" + digits : digits
-        }.joined()
-    }
-
     static func bytes(_ text: String) -> [UInt8]? {
         let digits = Array(text)
         guard digits.count.isMultiple(of: 2) else { return nil }

@@ -42,7 +42,7 @@ struct GossipPlan {
         var name = configuration.nodeName
         // As in Docker, a node gets a new name at each start, so it is never confused with its
         // previous run.
-        if gossip.delegate == .networkdb { name += "-" + Hexadecimal.text(KernelRandom.bytes(6)) }
+        if gossip.delegate == .networkdb { name += "-" + KernelRandom.bytes(6).hexadecimal() }
         guard name.utf8.count <= NodeName.bytesMax else {
             let limit = NodeName.bytesMax - (name.utf8.count - configuration.nodeName.utf8.count)
             throw StartupError(

@@ -113,9 +113,9 @@ extension GossipService {
         listing.status = member.status.map { "\($0)" }
         listing.isDegraded = member.isDegraded
         listing.isSelf = member.isOwn
-        listing.meta = Hexadecimal.text(member.meta)
+        listing.meta = member.meta.hexadecimal()
         if let known {
-            listing.tags = [.init("id", Hexadecimal.text(known.id))]
+            listing.tags = [.init("id", known.id.hexadecimal())]
             if !known.zone.isEmpty {
                 listing.tags.append(.init("zone", String(decoding: known.zone, as: UTF8.self)))
             }

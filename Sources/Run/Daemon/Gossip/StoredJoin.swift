@@ -19,7 +19,7 @@ struct StoredJoin: Hashable, Sendable {
     init?(_ files: GossipFiles) throws(StartupError) {
         do {
             var reader = try ObjectReader(
-                try JSONValue(parsing: try TextFile.bytes(path: files.joinPath, bytesMax: 65_536))
+                try JSONValue(file: try TextFile.bytes(path: files.joinPath, bytesMax: 65_536))
             )
             seeds = try reader.list("seeds", as: GossipRoute.addressWanted) {
                 SeedAddress($0, defaultPort: GossipRoute.port)

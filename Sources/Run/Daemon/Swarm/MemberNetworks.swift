@@ -304,7 +304,7 @@ final class MemberNetworks: Sendable {
 
     /// After a restart of the machine, the engine's bridges may not have their routes yet.
     private func makeGateway(besides pools: [CIDR], isNew: Bool) async throws {
-        let former = environment.folder.gatewaySubnet
+        let former = try environment.folder.gatewaySubnet()
         var choice = GatewayChoice()
         if isNew {
             // Without a stored subnet, it is worth waiting for an engine that has no socket yet.
@@ -326,7 +326,7 @@ final class MemberNetworks: Sendable {
 
     private func storeGatewaySubnet() {
         guard let subnet = plane.tables.gateway?.address.subnet,
-            subnet != environment.folder.gatewaySubnet
+            subnet != (try? environment.folder.gatewaySubnet())
         else { return }
         do {
             try environment.folder.write(gatewaySubnet: subnet)

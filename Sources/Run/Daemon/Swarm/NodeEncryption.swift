@@ -17,13 +17,13 @@ final class NodeEncryption: Sendable {
         self.folder = folder
         self.plane = plane
         // Other nodes would drop this one if it reported no key after a restart.
-        state = Mutex((Self.stored(in: folder)?.public, nil))
+        state = Mutex((try? Self.stored(in: folder)?.public, nil))
     }
 
     private static func stored(
         in folder: SwarmFolder
-    ) -> (private: WireGuardKey, public: WireGuardKey)? {
-        let keys = folder.wireGuardKeys.compactMap { WireGuardKey($0) }
+    ) throws -> (private: WireGuardKey, public: WireGuardKey)? {
+        let keys = try folder.wireGuardKeys().compactMap { WireGuardKey($0) }
         return keys.count == 2 ? (keys[0], keys[1]) : nil
     }
 
@@ -38,8 +38,8 @@ final class NodeEncryption: Sendable {
     /// Gives the data plane the keys, unless it has them; the tools may be installed at any time.
     func prepare(peers: @escaping @Sendable () -> [IPAddress: WireGuardKey]) async {
         if plane.tables.encryption != nil { return }
-        let stored = Self.stored(in: folder)
         do {
+            let stored = try Self.stored(in: folder)
             let keys = try await plane.wireGuardKeys(stored: stored)
             if stored == nil {
                 try folder.write(wireGuardKeys: [keys.privateKey.text, keys.publicKey.text])

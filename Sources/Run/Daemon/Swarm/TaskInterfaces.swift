@@ -206,8 +206,8 @@ final class TaskInterfaces: TaskNetworks {
         let interfaces = container(task)?.legs ?? []
         let process = try await names.process(of: task)
         try await names.remove(task)
-        if let process, standalone[task].map({ $0.pause == nil }) == true {
-            // A container with its own namespace may run on, and must lose its interfaces at once.
+        if let process, standalone[task] != nil {
+            // A standalone container may run on, and must lose its interfaces at once.
             _ = await plane.change { $0.containers.removeAll { $0.id == OverlayID(task) } }
             let addresses = interfaces.map { IPAddress.v4($0.address.address) }
             NameFiles.remove(addresses, in: process)
@@ -216,7 +216,6 @@ final class TaskInterfaces: TaskNetworks {
         _ = await plane.detach(OverlayID(task)) { [self] in
             try? await withdraw(interfaces, of: task)
         }
-        if let process { PauseContainer.end(process) }
     }
 
     private func networks(of task: TaskID) -> [OverlayID] {
@@ -269,7 +268,7 @@ final class TaskInterfaces: TaskNetworks {
         for task in assignment.allTasks where task.isLive {
             if found.contains(where: { $0.1.id == OverlayID(task.id) }) { continue }
             guard let plan = TaskPlan(task, in: assignment, hostname: ""),
-                let (pid, ports) = try await process(of: task)
+                let (pid, ports) = process(of: task)
             else { continue }
             node.containers.note(plan, of: task, isNews: false)
             found.append((plan, plan.container(pid: pid, ports: ports)))
@@ -280,17 +279,14 @@ final class TaskInterfaces: TaskNetworks {
     /// The process and the host ports of a task that ran before the daemon started.
     ///
     /// The numbers of processes are used again, so the process is checked.
-    private func process(of task: SwarmTask) async throws -> (pid: Int32, ports: [PortConfig])? {
-        guard task.isAttachment else {
-            guard let container = task.status.container, container.pid > 0, container.id != ""
-            else { return nil }
-            let groups = try? TextFile.read(
-                path: "/proc/\(container.pid)/cgroup",
-                bytesMax: Self.cgroupBytesMax
-            )
-            return groups?.contains(container.id) == true ? (container.pid, task.status.ports) : nil
-        }
-        guard let pid = try await names.process(of: task.id) else { return nil }
-        return PauseContainer.ports(of: pid).map { (pid, $0) }
+    private func process(of task: SwarmTask) -> (pid: Int32, ports: [PortConfig])? {
+        guard !task.isAttachment, let container = task.status.container, container.pid > 0,
+            container.id != ""
+        else { return nil }
+        let groups = try? TextFile.read(
+            path: "/proc/\(container.pid)/cgroup",
+            bytesMax: Self.cgroupBytesMax
+        )
+        return groups?.contains(container.id) == true ? (container.pid, task.status.ports) : nil
     }
 }

@@ -1,3 +1,4 @@
+import Base
 import ClusterWire
 import Transfers
 package import DockerWire
@@ -21,6 +22,12 @@ extension SwarmManager: TransferManager {
         _ commands: [Command],
         mayUseReservedDisk: Bool
     ) async throws(DockerFault) -> [Outcome] {
+        let known = state
+        if let hold = UpgradeHold(known, on: node),
+            !commands.allSatisfy({ hold.admits($0, in: known) })
+        {
+            throw DockerFault(hold)
+        }
         // The rest of the log is kept for removals, and for the ends of their tasks.
         if isLeading, !mayUseReservedDisk, let refusal = refusal(from: .scarce) { throw refusal }
         do {
@@ -44,4 +51,9 @@ extension SwarmManager: TransferManager {
                 ?? fault
         }
     }
+}
+
+extension DockerFault {
+    /// The answer to a change while the swarm is held.
+    package init(_ hold: UpgradeHold) { self.init(409, "\(hold.complaint)") }
 }

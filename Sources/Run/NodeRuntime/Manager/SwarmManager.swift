@@ -264,7 +264,17 @@ package final class SwarmManager: Sendable {
     /// that needs one.
     package func current(isWriting: Bool) async -> ClusterState? {
         let timeout = isWriting ? LeaderWait.changeMilliseconds : Self.readMilliseconds
-        return await raft.read(withinMilliseconds: timeout)?.store.state
+        guard let state = await raft.read(withinMilliseconds: timeout)?.store.state else {
+            return nil
+        }
+        guard isWriting, state.hasOutdatedRules, UpgradeHold(state, on: node)?.nodes == [] else {
+            return state
+        }
+        // The last manager was just upgraded, so the leader is about to raise the rules.
+        let raised = await withTimeout(.milliseconds(timeout)) { [board] in
+            await board.values().first { !$0.state.hasOutdatedRules }?.state
+        }
+        return raised ?? state
     }
 
     /// The state with everything that was committed before; nil if no leader confirms it.

@@ -228,7 +228,7 @@ struct StandaloneRoutes: Sendable {
     private func disconnect(_ connection: TaskID, of id: TaskID) async throws {
         try await containers.change(id, rewires: true) { entry in
             entry.record.connections.removeAll { $0.task == connection }
-            entry.isLeaving = entry.record.connections.isEmpty && !entry.record.isManaged
+            entry.isLeaving = entry.record.connections.isEmpty && !entry.record.hasGate
         }
     }
 
@@ -253,21 +253,20 @@ struct StandaloneRoutes: Sendable {
         isConnecting: Bool
     ) async throws {
         guard isConnecting else {
-            let body: JSONValue = ["Container": .string(record.pause ?? record.container)]
+            let body: JSONValue = ["Container": .string(record.container)]
             let reply = await proxy.call(
                 "POST",
                 ["networks", network.key, "disconnect"],
                 body: body
             )
-            _ = try reply.naming(record).checked()
+            _ = try reply.checked()
             return try await containers.change(record.id, rewires: true)
         }
         if try await containers.engine().isPodman { throw Self.podmanRefusal }
-        try await proxy.checkPause(of: record)
         do {
             try await containers.change(record.id, rewires: true) { $0.joins += 1 }
             let engine = try await containers.engine()
-            let file = await proxy.inspect(record.pause ?? record.container).flatMap {
+            let file = await proxy.inspect(record.container).flatMap {
                 $0["State"]?["Running"] == true ? EngineResolvConf(of: $0, by: engine) : nil
             }
             if let file {
@@ -282,10 +281,10 @@ struct StandaloneRoutes: Sendable {
         try await containers.change(record.id, rewires: true) { $0.joins -= 1 }
     }
 
-    /// Connects the container that has the namespace to a network of the engine, under the user's names.
+    /// Connects the container to a network of the engine.
     private func join(_ network: JSONMember, _ record: StandaloneContainer) async throws {
-        let owner = JSONValue.string(record.pause ?? record.container)
-        if record.isManaged {
+        let owner = JSONValue.string(record.container)
+        if record.hasGate {
             // This fails from the second network on, when it has left `none` already.
             _ = await proxy.call(
                 "POST",
@@ -293,10 +292,9 @@ struct StandaloneRoutes: Sendable {
                 body: ["Container": owner]
             )
         }
-        let settings = await proxy.addingPauseAliases(to: network, of: record)
-        let body: JSONValue = ["Container": owner, "EndpointConfig": settings]
+        let body: JSONValue = ["Container": owner, "EndpointConfig": network.value]
         let reply = await proxy.call("POST", ["networks", network.key, "connect"], body: body)
-        _ = try reply.naming(record).checked()
+        _ = try reply.checked()
     }
 
     // MARK: Networks

@@ -88,7 +88,7 @@ extension ServiceRoutes {
             $0.endpoint?.spec.ports.isEmpty == false
         }.flatMap { state.tasks(of: $0.id) }
         let nodes = tasks.filter { $0.observed == .running }.compactMap(\.node).filter {
-            $0 != swarm.member?.id && state.node($0)?.level ?? .first >= .sweeps
+            $0 != swarm.member?.id
         }
         let answers: [NodeID: [String]]? = await swarm.manager?.ask(
             Dictionary(nodes.map { ($0, stack) }) { $1 },

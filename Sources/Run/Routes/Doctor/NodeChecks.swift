@@ -70,11 +70,7 @@ package struct NodeChecks {
             addresses = (found, Clock.now().advanced(milliseconds: found.isEmpty ? 30_000 : 10_000))
         }
         swarm.checks.unreadServices = tasks.unreadServices
-        // An older leader would list them as the node's own.
-        swarm.checks.note(
-            ofTasks: orders?.swarm?.level ?? .first >= .sweeps
-                ? addresses.problems + tasks.problems : []
-        )
+        swarm.checks.note(ofTasks: addresses.problems + tasks.problems)
     }
 
     private mutating func checkMachine() async {

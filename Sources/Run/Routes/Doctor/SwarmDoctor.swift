@@ -46,16 +46,15 @@ package struct SwarmDoctor: Sendable {
             diagnosis.addLostQuorum(missing: missing.map(name), of: node.managers.count)
             return Self.json([node.machine.name], diagnosis)
         }
-        let nodes = state.allNodes.sorted { ($0.shownName, $0.id) < ($1.shownName, $1.id) }
-        // An older leader cannot pass the calls on.
-        let canCall = node.managers.allSatisfy {
-            !$0.isLeader || $0.id == node.id || state.node($0.id)?.level ?? .first >= .probes
-        }
+        // The hold's finding names those that are up and too old to be called.
+        let nodes = state.allNodes.filter { $0.id == manager.node || !$0.holdsSwarm }
+            .sorted { ($0.shownName, $0.id) < ($1.shownName, $1.id) }
+        let canCall = !state.hasOutdatedRules
         async let silent = Self.silentNameServers(in: state)
         var diagnosis =
             canCall
             ? await examine(nodes, state, manager)
-            : await alone(node, why: "the leader runs an older Waggle")
+            : await alone(node, why: "a manager runs an older Waggle")
         // A manager that has failed, or cannot open the address, is reported already.
         let absent = diagnosis.findings.filter { $0.check == .node }.map(\.node)
         for check in await silent where !absent.contains(check.node) {
@@ -78,7 +77,8 @@ package struct SwarmDoctor: Sendable {
         return Self.json(
             canCall ? nodes.map(\.shownName) : [node.machine.name],
             diagnosis,
-            state.findings(on: node.machine.name, besides: short.compactMap(\.1)) + short.map(\.0),
+            state.findings(on: node.machine.name, manager.node, besides: short.compactMap(\.1))
+                + short.map(\.0),
             isWhole: canCall,
             services: { finding in
                 if case let service?? = subjects[finding] { return [service] }
@@ -177,7 +177,7 @@ package struct SwarmDoctor: Sendable {
                 shared: (state.problems + manager.state.problems).map(\.complaint.cause)
             )
         }
-        var all = await round(nodes, calling: nodes.map { $0.level >= .probes }, own: own, manager)
+        var all = await round(nodes, calling: nodes.map(\.takesCalls), own: own, manager)
         let first = diagnosis(all)
         guard first.needsConfirmation else { return first }
         let again = await round(

@@ -69,7 +69,7 @@ final class ContainerRoutes: Sendable {
         let replicas = ReplicaRoutes(swarm: swarm, proxy: proxy)
         if let body = Self.creation(request) {
             var new = swarm.settings.tasks.socket.rewrite(
-                swarm.containers.resolving(in: try await replicas.resolving(in: body))
+                try await replicas.resolving(in: body)
             )
             for entry in (new["HostConfig"]?["VolumesFrom"]).texts {
                 guard let other = await proxy.inspect(String(entry.prefix { $0 != ":" })),
@@ -85,11 +85,7 @@ final class ContainerRoutes: Sendable {
             request.query =
                 label.commitChanges(of: container).map { ("changes", $0) } + request.query
         } else if case .container(let name, _) = request.route {
-            switch swarm.containers.resolve(name) {
-            case .unchanged: return try await replicas.resolving(request, for: name)
-            case .hidden: throw DockerFault(404, "No such container: \(name)")
-            case .container(let id): return request.with(container: id)
-            }
+            return try await replicas.resolving(request, for: name)
         }
         return request
     }
@@ -104,13 +100,12 @@ final class ContainerRoutes: Sendable {
         }
         switch request.route {
         case .listContainers: return try await list(request, proxy)
-        case .container(let name, .inspect): return await inspect(name, request, proxy)
+        case .container(_, .inspect): return await inspect(request, proxy)
         case .diskUsage: return await usage(request, proxy)
         case .pruneVolumes: return try await swarm.pruneVolumes(request)
         case .removeVolume(let name):
             return try await VolumeGuard(swarm: swarm, proxy: proxy).remove(name, by: request)
         case .image(.prune): return try await swarm.pruneImages(request, proxy)
-        case .pruneContainers: return try await proxy.prune(request.docker)
         case .createContainer:
             guard let body = Self.creation(request) else { return nil }
             if swarm.member != nil,
@@ -143,7 +138,6 @@ final class ContainerRoutes: Sendable {
         case .connect(let name, let isConnecting):
             guard var body = request.json else { return nil }
             body = try await ReplicaRoutes(swarm: swarm, proxy: proxy).resolving(in: body)
-            body = swarm.containers.resolving(in: body)
             return try await standalone?.connect(name, body, isConnecting: isConnecting)
         default: return nil
         }
@@ -191,16 +185,12 @@ final class ContainerRoutes: Sendable {
         let reply = await proxy.send(request)
         guard let listed = reply.json?.arrayValue else { return reply }
         let containers = swarm.containers
-        var pauses: [JSONValue] = []
-        if listed.contains(where: { containers.pause(of: $0) != nil }) {
-            pauses = await proxy.pauses()
-        }
         var ports: [String: [String]] = [:]
         for image in Set(listed.filter(containers.knows).compactMap { $0["ImageID"]?.stringValue })
         {
             ports[image] = await exposedPorts(of: image, proxy)
         }
-        let own = list.reply(listed, containers, pauses: pauses, exposed: ports)
+        let own = list.reply(listed, containers, exposed: ports)
         return .json(slots.map { list.adding($0.all, in: $0.state, to: own, at: .now) } ?? own)
     }
 
@@ -216,20 +206,10 @@ final class ContainerRoutes: Sendable {
         return ports
     }
 
-    private func inspect(
-        _ name: String,
-        _ request: ClientRequest,
-        _ proxy: EngineProxy
-    ) async -> DockerReply {
+    private func inspect(_ request: ClientRequest, _ proxy: EngineProxy) async -> DockerReply {
         let reply = await proxy.send(request)
         guard let container = reply.json, reply.status == 200 else { return reply }
-        if LocalContainers.isPause(container) {
-            return .failure(DockerFault(404, "No such container: \(name)"))
-        }
-        let containers = swarm.containers
-        var pause: JSONValue?
-        if let id = containers.pause(of: container) { pause = await proxy.inspect(id) }
-        return .json(containers.describe(inspected: container, pause: pause))
+        return .json(swarm.containers.describe(inspected: container))
     }
 
     /// `docker system df`.

@@ -146,7 +146,7 @@ package struct ResolverSearch: Sendable {
             )
         }
         func isAble(_ node: SwarmCore.Node) -> Bool {
-            node.status.state == .ready && node.level >= .images
+            node.status.state == .ready && node.takesCalls
         }
         return all.filter { isAble($0.node) } + all.filter { !isAble($0.node) }
     }
@@ -176,22 +176,8 @@ package struct ResolverSearch: Sendable {
         _ question: LocalResolvers.Question,
         within limit: Duration
     ) async throws(DockerFault) -> Answer {
-        guard node.level >= .images, let port = swarm.manager?.port else {
-            throw DockerFault(
-                409,
-                "cannot ask \(node.hostname); upgrade Waggle there, or run the command there"
-            )
-        }
-        // The leader passes the call on, and would end this manager's session at one that it does not know.
-        if let id = await swarm.node().managers.first(where: \.isLeader)?.id,
-            let leader = swarm.manager?.state.node(id), leader.level < .images
-        {
-            throw DockerFault(
-                409,
-                "cannot ask \(node.hostname); upgrade Waggle on \(leader.hostname) first"
-            )
-        }
-        guard await swarm.manager?.current(isWriting: true) != nil else {
+        guard let port = swarm.manager?.port, await swarm.manager?.current(isWriting: true) != nil
+        else {
             throw DockerFault(
                 503,
                 "cannot ask \(node.hostname): the swarm has no quorum; run the command there"

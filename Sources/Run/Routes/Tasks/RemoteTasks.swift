@@ -49,22 +49,6 @@ final class RemoteTasks: Sendable {
         _ input: APIInput,
         for task: SwarmTask
     ) async throws(DockerFault) -> APIAnswer {
-        if case .container(_, .stats) = request.route,
-            let node = task.node.flatMap({ swarm.manager?.state.node($0) }), node.level < .sweeps
-        {
-            throw DockerFault(
-                501,
-                "to read the statistics of \(task.displayName) from here, upgrade Waggle on \(node.hostname)"
-            )
-        }
-        if case .container(_, .kill) = request.route,
-            let node = task.node.flatMap({ swarm.manager?.state.node($0) }), node.level < .resets
-        {
-            throw DockerFault(
-                501,
-                "to send a signal to \(task.displayName) from here, upgrade Waggle on \(node.hostname)"
-            )
-        }
         let call = try await call(for: task)
         let head = TaskCall.Head(request, from: swarm.settings.facts.name)
         swarm.logger.info(
@@ -118,14 +102,6 @@ final class RemoteTasks: Sendable {
         guard let manager = swarm.manager, let node = task.node.flatMap({ manager.state.node($0) })
         else {
             throw DockerFault(503, "the node of \(task.displayName) has left the swarm")
-        }
-        if let older = ([node] + manager.state.managers).first(where: {
-            $0.id != manager.node && $0.level < .labels
-        }) {
-            throw DockerFault(
-                501,
-                "\(task.displayName) runs on \(node.hostname); to reach it from here, upgrade Waggle on \(older.hostname)"
-            )
         }
         let call = manager.port.call(.container(task.id))
         do {

@@ -11,7 +11,7 @@ import SwarmCore
 extension ServiceRoutes {
     /// Where each slot has its data.
     package func volumes() async throws(DockerFault) -> JSONValue {
-        let state = try await state(isWriting: false).withVolumeRecords
+        let state = try await state(isWriting: false)
         return .array(state.volumes.services.flatMap { state.homes(of: $0) })
     }
 

@@ -1,3 +1,4 @@
+import Base
 import Node
 import NodeRuntime
 import Agent
@@ -24,12 +25,9 @@ extension NodeRuntime {
                 "cannot tell which volumes the swarm's services use; try again once 'waggle status' shows no problem"
             )
         }
-        var sources = await manager?.current(isWriting: false)?.volumeSources
-        if sources == nil, let welcome = parts?.node.orders.value.swarm, welcome.level >= .marks,
-            welcome.volumes != VolumeNames.all
-        {
-            sources = welcome.volumes
-        }
+        let sources =
+            await manager?.current(isWriting: false)?.volumeSources
+            ?? parts?.node.orders.value.swarm?.listedVolumes
         let names = sources.map(VolumeNames.init)
         let all = try await engine.volumes().filter(\.isPlain)
         let kept = await onThread {
@@ -50,7 +48,7 @@ extension NodeRuntime {
             } else if all.contains(where: { $0.name == volume.name }) {
                 let size = await onThread { try? FileTree(volume.path).measure().bytes }
                 guard
-                    (try? await engine.delete("/volumes/" + EngineClient.escape(volume.name)))
+                    (try? await engine.delete("/volumes/" + Percent.encode(volume.name)))
                         != nil
                 else { continue }
                 removed.append(volume.name)

@@ -1,3 +1,4 @@
+import Base
 import FoundationEssentials
 import Agent
 import DockerWire
@@ -67,7 +68,9 @@ extension EngineClient {
     private func query(for architecture: String?) -> String {
         guard let architecture, knowsPlatforms else { return "" }
         return "?platform="
-            + Self.escape("\(["os": "linux", "architecture": .string(architecture)] as JSONValue)")
+            + Percent.encode(
+                "\(["os": "linux", "architecture": .string(architecture)] as JSONValue)"
+            )
     }
 
     /// `variant`: one of the image's `variants`.
@@ -181,7 +184,7 @@ extension EngineClient {
         let until = "\(now / 1_000).\("\(1_000 + now % 1_000)".dropFirst())"
         let call = try await open(
             "GET",
-            "/events?since=1&until=\(until)&filters=" + Self.escape("\(filters)")
+            "/events?since=1&until=\(until)&filters=" + Percent.encode("\(filters)")
         ).call
         defer { call.close() }
         var (lines, last) = (JSONLines(call), (isLoad: Bool, time: Int)?.none)
@@ -195,7 +198,7 @@ extension EngineClient {
     }
 
     func tag(_ id: String, as reference: String) async throws(EngineFault) {
-        let halves = reference.split(separator: ":").map { Self.escape(String($0)) }
+        let halves = reference.split(separator: ":").map { Percent.encode(String($0)) }
         // podman's answer is no JSON.
         try await open("POST", "/images/\(id)/tag?repo=\(halves[0])&tag=\(halves[1])").call.close()
     }

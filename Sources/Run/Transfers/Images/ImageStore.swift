@@ -271,7 +271,7 @@ package final class ImageStore: Sendable {
 
     /// Counts the builds in use that are removed at the engine's socket, until its task is cancelled.
     package func watch(_ engine: @Sendable () -> EngineClient?) async {
-        let filters = EngineClient.escape("\(["type": ["image"]] as JSONValue)")
+        let filters = Percent.encode("\(["type": ["image"]] as JSONValue)")
         // After the events have ended, the next survey opens them again.
         for await notes in notes.values() where !notes.usedIDs.isEmpty {
             guard let call = try? await engine()?.open("GET", "/events?filters=" + filters).call

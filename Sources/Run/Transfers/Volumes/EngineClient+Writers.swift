@@ -1,4 +1,5 @@
 import Agent
+import Base
 import DockerWire
 import JSONWire
 import SwarmCore
@@ -54,8 +55,10 @@ extension EngineClient {
             "label": [.string("\(ContainerLabel.serviceName)=\(writer.service)")]
         ]
         var runs: [ClosedRange<Timestamp>] = []
-        for listed in try await get("/containers/json?all=1&filters=" + Self.escape("\(filters)"))
-            .arrayValue ?? []
+        for listed in try await get(
+            "/containers/json?all=1&filters=" + Percent.encode("\(filters)")
+        )
+        .arrayValue ?? []
         where Self.written(by: listed).contains(where: writer.sources.contains) {
             let state = try await details("containers", listed["Id"])?["State"]
             let start = Self.time(state?["StartedAt"])

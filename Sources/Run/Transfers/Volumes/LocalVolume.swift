@@ -1,4 +1,5 @@
 package import Agent
+import Base
 import FoundationEssentials
 package import JSONWire
 import LinuxSystem
@@ -140,14 +141,14 @@ package struct LocalVolume: Sendable {
 extension EngineClient {
     /// The volumes that match the filters of `docker volume ls`.
     package func volumes(_ filters: JSONValue = [:]) async throws(EngineFault) -> [LocalVolume] {
-        let list = try await get("/volumes?filters=" + Self.escape("\(filters)"))
+        let list = try await get("/volumes?filters=" + Percent.encode("\(filters)"))
         return (list["Volumes"]?.arrayValue ?? []).map { LocalVolume($0, of: self) }
     }
 
     func volume(_ name: String) async throws(EngineFault) -> LocalVolume? {
         do {
             // podman also takes the beginning of a name.
-            let volume = LocalVolume(try await get("/volumes/" + Self.escape(name)), of: self)
+            let volume = LocalVolume(try await get("/volumes/" + Percent.encode(name)), of: self)
             return volume.name == name ? volume : nil
         } catch {
             if error.status == 404 { return nil }
@@ -175,7 +176,8 @@ extension EngineClient {
     func users(ofVolume name: String) async throws(EngineFault) -> [(name: String, task: String)] {
         let filters: JSONValue = ["volume": [.string(name)]]
         return
-            (try await get("/containers/json?filters=" + Self.escape("\(filters)")).arrayValue ?? [])
+            (try await get("/containers/json?filters=" + Percent.encode("\(filters)")).arrayValue
+            ?? [])
             .map {
                 (
                     String($0["Names"]?.arrayValue?.first?.stringValue?.dropFirst() ?? ""),

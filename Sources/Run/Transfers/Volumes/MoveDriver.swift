@@ -64,12 +64,9 @@ package final class MoveDriver: Sendable {
     }
 
     private func propose(_ change: VolumeChange) async -> Mover.Result {
-        let command: Command =
-            manager.state.rulesVersion < .volumes
-            ? .changeHome(HomeChange(.set, change.slot, to: change.node)) : .changeVolumes(change)
         do {
             let outcomes = try await manager.propose(
-                [command],
+                [.changeVolumes(change)],
                 mayUseReservedDisk: change.step != .begin
             )
             return outcomes.first?.rejection.map { .rejected($0.message) } ?? .applied

@@ -6,12 +6,12 @@ import Waiting
 /// The checksum of a directory, which both ends of a move compute from their disks.
 private struct TreeDigest {
     private(set) var value: [UInt8] = []
-    /// Nil for SHA-256.
+    /// Nil outside a move, where SHA-256 needs no key.
     private var gmac: AESGCM?
 
     /// Each move has another key, so that no content can be made to hide a difference.
     init(for order: MoveEnd.Order?) {
-        guard let order, order.checksum == .gmac else { return }
+        guard let order else { return }
         let id = Array("\(order.id)".utf8)
         gmac = AESGCM(key: Array(SHA256.hash(id.span).prefix(16)))
         value = Array(repeating: 0, count: AESGCM.tagBytes)

@@ -1,4 +1,5 @@
 package import Agent
+import Base
 import ClusterPort
 import LinuxSystem
 package import SwarmCore
@@ -57,7 +58,7 @@ extension VolumeReset.Question {
         }
         try await onThread { try old.removeMark() }
         // It is empty and has no mark, so it may stay for a stopped container that mounts it.
-        try? await engine.delete("/volumes/" + EngineClient.escape(copy.name))
+        try? await engine.delete("/volumes/" + Percent.encode(copy.name))
         return name
     }
 }

@@ -1,4 +1,5 @@
 package import Agent
+import Base
 import DockerWire
 import JSONWire
 package import SwarmCore
@@ -25,7 +26,7 @@ extension VolumeSweep.Question {
             copy.isCreated = isCreated(withLabels: volume.labels)
             if copy.isPlain, deletions.contains(copy.volume) {
                 do throws(EngineFault) {
-                    try await engine.delete("/volumes/" + EngineClient.escape(volume.name))
+                    try await engine.delete("/volumes/" + Percent.encode(volume.name))
                     continue
                 } catch {
                     copy.failure = users.isEmpty ? "\(error)" : "its containers are being removed"

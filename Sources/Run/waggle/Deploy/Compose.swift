@@ -3,6 +3,7 @@ import ComposeWire
 import FoundationEssentials
 import JSONWire
 import LinuxSystem
+import Terminal
 
 /// The options by which `docker compose` finds a project.
 struct ProjectOptions: ParsableArguments {

@@ -3,6 +3,7 @@ import HTTPAPI
 import JSONWire
 import LinuxSystem
 import SwarmCore
+import Terminal
 
 extension Deploy {
     /// Prints what it says, and passes its steps to `perform`.

@@ -2,6 +2,7 @@ import ArgumentParser
 import ComposeWire
 import HTTPAPI
 import SwarmCore
+import Terminal
 import Waiting
 
 struct DeployCommand: AsyncParsableCommand {

@@ -2,6 +2,7 @@ import ComposeWire
 import HTTPAPI
 import JSONWire
 import SwarmCore
+import Terminal
 import Transfers
 
 /// Carries out the steps of `Deploy`.
@@ -79,7 +80,7 @@ struct DeployDriver {
     private func planned() throws -> Deploy.Input {
         if let failure = plan?.failure { throw failure }
         guard let fields = plan?.fields, let findings = fields.deploy else {
-            throw CommandFailure.oldDaemon(in: "")
+            throw CommandFailure(.failed, what: "", why: "the daemon has not checked the deploy")
         }
         let unplaced = fields.unplaced.map { (String($0.task.prefix { $0 != "." }), $0.reason) }
         return .planned(

@@ -2,6 +2,7 @@ import ComposeWire
 import HTTPAPI
 import JSONWire
 import SwarmCore
+import Terminal
 import Waiting
 
 /// Shows what has become of a project's services.

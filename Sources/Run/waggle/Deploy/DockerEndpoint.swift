@@ -1,6 +1,7 @@
 import HTTPAPI
 import JSONWire
 import LinuxSystem
+import Terminal
 import Waiting
 
 /// Keeps `waggle deploy` and `waggle project` from acting on another swarm than `docker` in the same shell.
@@ -17,7 +18,7 @@ enum DockerEndpoint {
     static var clientSettings: JSONValue? {
         let folder = variable("DOCKER_CONFIG") ?? "\(variable("HOME") ?? "")/.docker"
         return try? JSONValue(
-            parsing: TextFile.read(path: folder + "/config.json", bytesMax: 1 << 20)
+            file: TextFile.bytes(path: folder + "/config.json", bytesMax: 1 << 20)
         )
     }
 

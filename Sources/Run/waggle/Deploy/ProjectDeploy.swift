@@ -4,6 +4,7 @@ import HTTPAPI
 import JSONWire
 import LinuxSystem
 import SwarmCore
+import Terminal
 
 /// A project on its way into the swarm: its checks, its images, and the runs of `docker` that write it.
 struct ProjectDeploy: Sendable {

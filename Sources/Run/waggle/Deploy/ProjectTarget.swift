@@ -3,6 +3,7 @@ import ComposeWire
 import HTTPAPI
 import LinuxSystem
 import SwarmCore
+import Terminal
 import Transfers
 
 /// The project and the daemon that a command of `waggle project` is for.
@@ -49,17 +50,13 @@ struct ProjectTarget: ParsableArguments {
             socketPath: socket.daemon().client.socketPath,
             timeoutMilliseconds: request.phase == .delete ? 600_000 : 60_000
         )
-        do {
-            return try ProjectStatus(
-                callBytes: try await LocalAPI(client: client, words: []).send(
-                    "POST",
-                    ["swarm", "projects"],
-                    body: request.callBytes
-                ).body
-            )
-        } catch let failure as CommandFailure where failure.status == .absent {
-            throw CommandFailure.oldDaemon(in: "")
-        }
+        return try ProjectStatus(
+            callBytes: try await LocalAPI(client: client, words: []).send(
+                "POST",
+                ["swarm", "projects"],
+                body: request.callBytes
+            ).body
+        )
     }
 
     private func confirm(_ volumes: [ProjectStatus.Volume], asks: Bool) -> Deploy.Input {

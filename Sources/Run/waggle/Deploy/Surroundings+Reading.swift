@@ -3,6 +3,7 @@ import FoundationEssentials
 import HTTPAPI
 import JSONWire
 import LinuxSystem
+import Terminal
 
 extension Surroundings {
     /// Reads what does not depend on the project.
@@ -124,7 +125,6 @@ extension LocalAPI {
                 query: query
             )
         )
-        if response.status == 404 { throw CommandFailure.oldDaemon(in: "") }
         return try response.document(in: words)
     }
 }

@@ -34,7 +34,7 @@ package struct OCIBundle: Hashable, Sendable {
     /// Throws: `JSONError` or `FieldError` for an invalid document.
     package init(parsing bytes: [UInt8], folder: String) throws {
         let limits = JSONLimits(bytesMax: Self.bytesMax, depthMax: 32, valueCountMax: 1 << 20)
-        var reader = try ObjectReader(try JSONValue(parsing: bytes, limits: limits))
+        var reader = try ObjectReader(try JSONValue(file: bytes, limits: limits))
         hostname = try reader.string("hostname").flatMap { $0.isEmpty ? nil : $0 }
         annotations = try OCIState.annotations(&reader)
         var root = try reader.object("root")

@@ -4,6 +4,7 @@ import HTTPAPI
 import HTTPClient
 import JSONWire
 import LinuxSystem
+import Terminal
 
 /// `waggle oci-hook`: container runtimes call it when a container starts and after it has stopped.
 struct OCIHookCommand: AsyncParsableCommand {

@@ -3,6 +3,7 @@ import JSONWire
 import LinuxSystem
 import Sodium
 import SwarmKitWire
+import Terminal
 
 /// The directory `swarm` in dockerd's data root, which makes dockerd a node of its swarm.
 struct DockerSwarmDirectory {
@@ -25,26 +26,27 @@ struct DockerSwarmDirectory {
     /// `info`: the engine's answer to `/info`.
     init(info: Docker.Info) { root = info.dockerRootDir ?? "/var/lib/docker" }
 
-    /// A small file, parked or not.
-    func file(_ name: String) -> [UInt8]? {
-        try? TextFile.bytes(path: "\(isInUse ? path : parkedPath)/\(name)", bytesMax: 1 << 20)
+    /// A small file, parked or not; nil if there is none.
+    func file(_ name: String) throws -> [UInt8]? {
+        try TextFile.bytes(ifAny: "\(isInUse ? path : parkedPath)/\(name)", bytesMax: 1 << 20)
     }
 
     /// The addresses with which the node entered the swarm, as `POST /swarm/init` takes them.
-    var addresses: JSONValue {
-        let state = file("docker-state.json").flatMap { try? JSONValue(parsing: $0) }
+    func addresses() throws -> JSONValue {
+        let state = try file("docker-state.json").map { try JSONValue(file: $0) }
         var body = state?.only("AdvertiseAddr", "DataPathAddr") ?? [:]
         let listen = state?["ListenAddr"]?.stringValue ?? ""
         body["ListenAddr"] = .string(listen == "" ? "0.0.0.0:2377" : listen)
         return body
     }
 
+    /// Whether it has a Raft log.
+    var isOfManager: Bool { Console.exists("\(isInUse ? path : parkedPath)/raft/wal-v3-encrypted") }
+
     /// The number of managers in its swarm; nil unless this node is one.
-    var managerCount: Int? {
-        guard Console.exists("\(isInUse ? path : parkedPath)/raft/wal-v3-encrypted") else {
-            return nil
-        }
-        return file("state.json").flatMap { try? JSONValue(parsing: $0) }?.arrayValue?.count ?? 1
+    func managerCount() throws -> Int? {
+        guard isOfManager else { return nil }
+        return try file("state.json").map { try JSONValue(file: $0) }?.arrayValue?.count ?? 1
     }
 
     /// Reads the Raft log and the snapshots of a manager, which may be running.
@@ -64,8 +66,8 @@ struct DockerSwarmDirectory {
             for file in try FileManager.default.contentsOfDirectory(atPath: directory).sorted()
             where file.hasSuffix(".\(name)") {
                 // dockerd removes old files at any time, and the caller notices what is missing.
-                let bytes = try? TextFile.bytes(
-                    path: "\(directory)/\(file)",
+                let bytes = try TextFile.bytes(
+                    ifAny: "\(directory)/\(file)",
                     bytesMax: Self.fileBytesMax
                 )
                 if isLog { found.read(log: bytes ?? []) } else { found.read(snapshot: bytes ?? []) }

@@ -2,6 +2,7 @@ import ArgumentParser
 import Base
 import HTTPAPI
 import JSONWire
+import Terminal
 
 struct ImportCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -64,7 +65,7 @@ struct ImportCommand: ParsableCommand {
                 info: try await old.docker("GET", ["info"]).fields()
             )
             if await old.isWaggle {
-                for note in engine.swarmModeNotes { Console.complain(note.line) }
+                for note in try engine.swarmModeNotes() { Console.complain(note.line) }
                 Console.complain(
                     "Before you stop the tasks, run 'waggle setup --undo --check' on each node: Docker's swarm mode refuses live-restore and the firewall backend nftables."
                 )

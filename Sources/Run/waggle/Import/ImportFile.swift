@@ -1,5 +1,6 @@
 import JSONWire
 import LinuxSystem
+import Terminal
 
 /// The file of `waggle import`: JSON, encrypted like a backup if there is a key.
 package struct ImportFile: Sendable {
@@ -30,7 +31,7 @@ package struct ImportFile: Sendable {
                 depthMax: 64,
                 valueCountMax: Self.valuesMax
             )
-            return try SavedSwarm(file: try JSONValue(parsing: bytes, limits: limits))
+            return try SavedSwarm(file: try JSONValue(file: bytes, limits: limits))
         } catch {
             throw CommandFailure(
                 .usage,

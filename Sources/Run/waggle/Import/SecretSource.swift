@@ -1,4 +1,5 @@
 import LinuxSystem
+import Terminal
 
 /// Where an import gets the values of secrets, besides its file.
 enum SecretSource {

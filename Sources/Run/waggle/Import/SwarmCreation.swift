@@ -1,6 +1,7 @@
 import DockerWire
 import HTTPAPI
 import JSONWire
+import Terminal
 
 /// Creates what a saved swarm has and this one lacks, and says what became of each object.
 struct SwarmCreation {

@@ -5,7 +5,7 @@ import SwarmCore
 
 /// A swarm in memory that runs nothing, and answers requests as a new manager would.
 final class TrialSwarm {
-    private var store = ClusterStore()
+    private var store = ClusterStore(.new)
     private var node = DockerNode()
     private var ids = IDGenerator(seed: 1)
 

@@ -1,5 +1,6 @@
 import Base
 import JSONWire
+import Terminal
 
 /// `waggle import create` at a manager of Docker's swarm.
 struct WayOut {

@@ -1,6 +1,7 @@
 import HTTPAPI
 import JSONWire
 import LinuxSystem
+import Terminal
 import Waiting
 
 /// What some runs of `docker` would change.
@@ -27,7 +28,6 @@ struct Plan {
         let begun = try await daemon.client.send(
             APIRequest(method: "POST", path: WaggleRoute.prefix + ["swarm", "plans"])
         )
-        if begun.status == 404 { throw CommandFailure.oldDaemon(in: "plan") }
         if let failure = CommandFailure(begun, in: ["plan"]) { throw failure }
         let path = [
             "swarm", "plans", (try JSONValue(parsing: begun.body))["id"]?.stringValue ?? "",

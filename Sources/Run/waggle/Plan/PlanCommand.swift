@@ -1,5 +1,6 @@
 import ArgumentParser
 import LinuxSystem
+import Terminal
 
 struct PlanCommand: AsyncParsableCommand {
     /// Ends the command with its own status, and without a message.

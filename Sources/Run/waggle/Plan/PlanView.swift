@@ -1,4 +1,5 @@
 import JSONWire
+import Terminal
 
 /// The text of `waggle plan`.
 struct PlanView {

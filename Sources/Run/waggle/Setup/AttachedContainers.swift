@@ -3,6 +3,7 @@ import FoundationEssentials
 import HTTPAPI
 import JSONWire
 import LinuxSystem
+import Terminal
 
 /// The containers of `docker run` and Compose, which stop with dockerd and lose their swarm's networks.
 ///
@@ -115,7 +116,7 @@ struct AttachedContainers {
     /// Throws: `CommandFailure` for those that stay in the file for the next run.
     func restart(at api: LocalAPI, besides accepted: [String]) async throws {
         guard Console.exists(path) else { return }
-        let all = try JSONValue(parsing: try TextFile.bytes(path: path, bytesMax: 16 << 20)).fields(
+        let all = try JSONValue(file: try TextFile.bytes(path: path, bytesMax: 16 << 20)).fields(
             [Entry].self
         )
         let engine = try await LocalDockerd.required().api
@@ -208,12 +209,8 @@ struct AttachedContainers {
     static func needingWaggle(
         in engine: LocalDockerd
     ) async throws -> [(name: String, isRunning: Bool)] {
-        let all = try await engine.api.containers(withStopped: true)
-        let pauses = all.filter { LocalContainers.isPause($0.json) }.map { "container:\($0.id)" }
-        return all.filter {
-            !$0.isTask
-                && (GateLabel(of: $0.json)?.opensAlone == false
-                    || pauses.contains($0.hostConfig.networkMode))
+        try await engine.api.containers(withStopped: true).filter {
+            !$0.isTask && GateLabel(of: $0.json)?.opensAlone == false
         }
         .map { (String($0.names.first?.dropFirst() ?? ""), $0.state == "running") }
     }

@@ -1,4 +1,5 @@
 import Base
+import Terminal
 
 /// Something that a move would stop, change or lose.
 struct Consequence: Hashable, Sendable {

@@ -2,6 +2,7 @@ import Base
 import HTTPAPI
 import LinuxSystem
 import Node
+import Terminal
 import UnixSignals
 import Waiting
 

@@ -29,9 +29,9 @@ struct LocalDockerd {
     }
 
     /// Its directory `swarm`; also while it is stopped in the middle of a setup.
-    static func swarmDirectory(of engine: LocalDockerd?) -> DockerSwarmDirectory? {
-        engine.map { DockerSwarmDirectory(info: $0.info) }
-            ?? SetupPlan.dataRoot.map { DockerSwarmDirectory(root: $0) }
+    static func swarmDirectory(of engine: LocalDockerd?) throws -> DockerSwarmDirectory? {
+        try engine.map { DockerSwarmDirectory(info: $0.info) }
+            ?? SetupPlan.dataRoot().map { DockerSwarmDirectory(root: $0) }
     }
 }
 
@@ -49,16 +49,14 @@ extension LocalDockerd {
 
     /// Whether its tasks have a way out by IPv6, and Waggle's configuration says nothing about that.
     func wouldLoseIPv6() async throws -> Bool {
-        let file = SystemConfiguration.unitPath.map { SystemConfiguration.read(at: $0) }
+        let file = try SystemConfiguration.unitPath.map { try SystemConfiguration.read(at: $0) }
         guard file?["overlay"]?["outboundIPv6"] == .none else { return false }
         return try await api.networks().contains { $0.name == "docker_gwbridge" && $0.enableIPv6 }
     }
 
     /// The running containers of either swarm's tasks.
     func runningTasks() async throws -> [Docker.ListedContainer] {
-        try await api.containers(withStopped: false).filter {
-            $0.isTask && $0.labels[PauseContainer.label] == nil
-        }
+        try await api.containers(withStopped: false).filter(\.isTask)
     }
 
     /// Stops all tasks at once, each with its own signal and its grace period in `facts`.
@@ -89,8 +87,8 @@ extension LocalDockerd {
     }
 
     /// The settings of this dockerd that Waggle allows and Docker's swarm mode does not.
-    var settingsAgainstSwarmMode: [String] {
-        let file = SetupPlan.daemonSettings
+    func settingsAgainstSwarmMode() throws -> [String] {
+        let file = try SetupPlan.daemonSettings()
         let backend = info.firewallBackend.driver
         return [
             ("live-restore", info.liveRestoreEnabled || file["live-restore"] == true),
@@ -102,8 +100,8 @@ extension LocalDockerd {
     }
 
     /// What an operator who leaves Waggle has to know of them.
-    var swarmModeNotes: [Consequence] {
-        settingsAgainstSwarmMode.map {
+    func swarmModeNotes() throws -> [Consequence] {
+        try settingsAgainstSwarmMode().map {
             .note(
                 "this node's dockerd has \($0), and cannot be in Docker's swarm until you remove that from daemon.json"
             )

@@ -2,6 +2,7 @@ import Daemon
 import ArgumentParser
 import Base
 import DataPlane
+import Terminal
 
 /// The trial that a node makes at its start, before there is a node; the archive's installer runs it too.
 struct MachineTrial: AsyncParsableCommand {

@@ -1,6 +1,7 @@
 import FoundationEssentials
 import LinuxSystem
 package import Node
+import Terminal
 
 /// How far this machine is in a move; it is in dockerd's data root, which both swarms leave alone.
 package struct MoveRecord: Codable, Sendable {

@@ -4,6 +4,7 @@ import Base
 import JSONWire
 import LinuxSystem
 import SwarmCore
+import Terminal
 
 /// `waggle setup`: makes the swarm reachable at Docker's own socket.
 struct SetupCommand: AsyncParsableCommand {
@@ -126,7 +127,7 @@ struct SetupCommand: AsyncParsableCommand {
             ? StandardStream.hiddenLine(after: "Join token: ")
             : given.hasPrefix("SWMTKN-")
                 ? given
-                : (try? TextFile.bytes(path: given, bytesMax: 1 << 12)).map { SavedText.text($0) }
+                : Console.exists(given) ? try Console.text(given, bytesMax: 1 << 12) : nil
         guard let token = JoinToken((text ?? "").filter { !$0.isWhitespace }) else {
             throw SetupPlan.failure(
                 "invalid join token, or no file with one",
@@ -228,10 +229,10 @@ struct SetupCommand: AsyncParsableCommand {
     func remove() async throws {
         if SetupPlan.files.isEmpty { return Self.say("Nothing to undo.") }
         let (plan, swarm) = (
-            try SetupPlan.undo(), SetupPlan.dataRoot.map(DockerSwarmDirectory.init)
+            try SetupPlan.undo(), try SetupPlan.dataRoot().map(DockerSwarmDirectory.init)
         )
         if let engine = await LocalDockerd.find() {
-            for note in engine.swarmModeNotes { Self.say(note.line) }
+            for note in try engine.swarmModeNotes() { Self.say(note.line) }
             for (name, _) in (try? await AttachedContainers.needingWaggle(in: engine)) ?? [] {
                 Self.say(
                     Consequence.note(

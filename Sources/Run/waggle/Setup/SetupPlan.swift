@@ -1,6 +1,7 @@
 import Base
 import JSONWire
 import LinuxSystem
+import Terminal
 
 /// The steps that give Docker's socket to Waggle, or back to dockerd.
 ///
@@ -31,8 +32,9 @@ struct SetupPlan {
     static var hasSystemd: Bool { Console.exists("/run/systemd/system") }
 
     /// dockerd's data root, if a setup has parked its swarm or was about to.
-    static var dataRoot: String? {
-        let text = (try? TextFile.read(path: dockerDropIn, bytesMax: 1 << 16)) ?? ""
+    static func dataRoot() throws -> String? {
+        let text =
+            Console.exists(dockerDropIn) ? try Console.text(dockerDropIn, bytesMax: 1 << 16) : ""
         return text.split(separator: "\n").first { $0.hasPrefix(rootComment) }
             .map { String($0.dropFirst(rootComment.count)) }
     }
@@ -55,7 +57,7 @@ struct SetupPlan {
             )
         }
         try SystemConfiguration.check()
-        let configuration = SystemConfiguration.read()
+        let configuration = try SystemConfiguration.read()
         let (socket, service) = (
             try SystemdUnit("docker.socket"), try SystemdUnit("docker.service")
         )
@@ -97,7 +99,7 @@ struct SetupPlan {
     /// The TCP addresses of dockerd's API.
     static func remoteHosts() throws(CommandFailure) -> [String] {
         guard hasSystemd else { return [] }
-        let (words, _, file) = settings(of: try SystemdUnit("docker.service"))
+        let (words, _, file) = try settings(of: try SystemdUnit("docker.service"))
         let hosts = file["hosts"].list.compactMap(\.stringValue)
         let ports = try SystemdUnit("docker.socket").streams.filter { $0.first != "/" }.map {
             "tcp://" + $0
@@ -105,21 +107,19 @@ struct SetupPlan {
         return (words.map { String($0) } + hosts + ports).filter { $0.contains("tcp://") }
     }
 
-    /// dockerd's `daemon.json`; null if it cannot be read.
-    static var daemonSettings: JSONValue {
-        guard hasSystemd, let service = try? SystemdUnit("docker.service") else { return .null }
-        return settings(of: service).file
+    /// dockerd's `daemon.json`; null if there is none.
+    static func daemonSettings() throws(CommandFailure) -> JSONValue {
+        hasSystemd ? try settings(of: try SystemdUnit("docker.service")).file : .null
     }
 
     private static func settings(
         of service: SystemdUnit
-    ) -> (words: [Substring], path: String, file: JSONValue) {
+    ) throws(CommandFailure) -> (words: [Substring], path: String, file: JSONValue) {
         let words = service["ExecStart"].split { " =".contains($0) }
         let path =
             words.drop { $0 != "--config-file" }.dropFirst().first.map { String($0) }
             ?? "/etc/docker/daemon.json"
-        let text = SavedText.text((try? TextFile.bytes(path: path, bytesMax: 1 << 20)) ?? [])
-        return (words, path, (try? JSONValue(parsing: text)) ?? .null)
+        return (words, path, try SystemConfiguration.read(at: path))
     }
 
     /// dockerd refuses to start with both `-H` and `hosts`, so the advice depends on which one it has.
@@ -127,7 +127,7 @@ struct SetupPlan {
         of service: SystemdUnit,
         _ socket: SystemdUnit
     ) throws(CommandFailure) {
-        let (words, path, file) = settings(of: service)
+        let (words, path, file) = try settings(of: service)
         let hosts = file["hosts"].list.compactMap(\.stringValue)
         let problem = "dockerd does not get \(DockerSocket.path) from docker.socket"
         let isOwn = { (host: String) in

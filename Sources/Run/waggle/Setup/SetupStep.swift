@@ -2,6 +2,7 @@ import FoundationEssentials
 import HTTPAPI
 import JSONWire
 import LinuxSystem
+import Terminal
 
 /// One change that `waggle setup` makes to the machine, or a check of its result.
 enum SetupStep {

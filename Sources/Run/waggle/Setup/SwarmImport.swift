@@ -221,7 +221,7 @@ struct SwarmImport: Sendable {
         let saved = saved.value
         if await !way.isInSwarm {
             var body = JSONValue.object(
-                (way.addresses.objectValue ?? []) + (saved.initBody.objectValue ?? [])
+                try (way.addresses().objectValue ?? []) + (saved.initBody.objectValue ?? [])
             )
             // The other nodes wait at the address that Docker chose.
             if body["AdvertiseAddr"] ?? "" == "", way.directory?.isParked == true {

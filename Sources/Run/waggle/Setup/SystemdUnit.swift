@@ -1,4 +1,5 @@
 import LinuxSystem
+import Terminal
 
 /// What systemd shows of a unit.
 struct SystemdUnit {

@@ -13,7 +13,7 @@ extension WayBack {
             try await LocalDockerd.required(), try await waggle(), try await departure()
         )
         try SystemConfiguration.check()
-        if let setting = engine.settingsAgainstSwarmMode.first {
+        if let setting = try engine.settingsAgainstSwarmMode().first {
             throw SetupPlan.failure(
                 "Docker's swarm mode does not start with \(setting)",
                 "remove that from daemon.json, and restart dockerd"
@@ -65,7 +65,7 @@ extension WayBack {
     }
 
     private func checkCertificate() throws {
-        let pem = directory.file("certificates/swarm-node.crt") ?? []
+        let pem = try directory.file("certificates/swarm-node.crt") ?? []
         guard let end = (try? Certificate.all(pem: pem))?.first?.validity.upperBound else {
             throw SetupPlan.failure(
                 "\(directory.parkedPath) has no readable certificate",

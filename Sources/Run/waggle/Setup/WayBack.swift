@@ -6,6 +6,7 @@ import JSONWire
 import LinuxSystem
 import Node
 import NodeStore
+import Terminal
 import Waiting
 
 /// `waggle setup --undo --unpark`: each machine's steps back to Docker's swarm.
@@ -21,7 +22,7 @@ struct WayBack: Sendable {
 
     init(_ command: SetupCommand) async throws {
         self.command = command
-        let known = LocalDockerd.swarmDirectory(of: await LocalDockerd.find())
+        let known = try LocalDockerd.swarmDirectory(of: await LocalDockerd.find())
         if known == nil, !command.check {
             // An interrupted run may have left dockerd stopped, and removed the file that knows its data root.
             for words in ["daemon-reload", "start docker.socket docker.service"] {
@@ -133,7 +134,7 @@ struct WayBack: Sendable {
             var (all, own) = try await consequences()
             try all.refuse(besides: command.accept)
             own["state \(record.own.id)"] = try await departure().stateDirectory
-            own["manager \(record.own.id)"] = directory.managerCount.map { "\($0)" }
+            own["manager \(record.own.id)"] = try directory.managerCount().map { "\($0)" }
             unlockKey.publish(try await departure().unlockKey)
             if record.isCoordinator, !record.others.isEmpty {
                 try Self.checkQuorum(facts.merging(own) { $1 })
@@ -222,7 +223,7 @@ struct WayBack: Sendable {
             }
             return "Docker's swarm is locked; run 'docker swarm unlock'"
         }
-        let isManager = directory.managerCount != nil
+        let isManager = directory.isOfManager
         // One manager is enough.
         if facts.keys.filter({ $0.hasPrefix("manager ") }).min() == "manager \(record.own.id)" {
             try await DockerFreeze(api: api).thaw(facts)

@@ -11,7 +11,7 @@ extension WayIn {
     private static let patienceSeconds = 180
 
     func join(_ token: JoinToken, at manager: String) async throws {
-        if let root = directory?.file("certificates/swarm-root-ca.crt"),
+        if let root = try directory?.file("certificates/swarm-root-ca.crt"),
             SHA256.hash(root.span) == token.digest
         {
             throw SetupPlan.failure(
@@ -52,7 +52,7 @@ extension WayIn {
             let new = try await perform(step, facts)
             if step == .change, await !isInSwarm {
                 try await wait(for: manager, token, orDocker: false)
-                var body = addresses
+                var body = try addresses()
                 (body["RemoteAddrs"], body["JoinToken"]) = ([.string(manager)], .string("\(token)"))
                 try await waggle.docker("POST", ["swarm", "join"], body)
             }
@@ -63,7 +63,7 @@ extension WayIn {
 
     /// This manager may have taken writes that the first one has not seen.
     private func reportLateDeploys(_ facts: CutOverDriver.Facts) async {
-        guard let directory, directory.managerCount != nil else { return }
+        guard let directory, directory.isOfManager else { return }
         var now = try? LateDeploys(in: directory, unlockKey: "")
         if now == nil, let engine { now = try? await LateDeploys(at: engine.api) }
         LateDeploys.report(now?.names(since: facts) ?? [])

@@ -12,7 +12,7 @@ struct WayIn: Sendable {
     init(_ command: SetupCommand) async throws {
         self.command = command
         engine = await LocalDockerd.find()
-        directory = LocalDockerd.swarmDirectory(of: engine)
+        directory = try LocalDockerd.swarmDirectory(of: engine)
         if let directory, directory.isInUse, directory.isParked {
             throw SetupPlan.failure(
                 "\(directory.parkedPath) has an earlier swarm",
@@ -137,8 +137,8 @@ struct WayIn: Sendable {
     }
 
     /// The addresses with which the node enters Waggle's swarm.
-    var addresses: JSONValue {
-        var body = directory?.addresses ?? ["ListenAddr": "0.0.0.0:2377"]
+    func addresses() throws -> JSONValue {
+        var body = try directory?.addresses() ?? ["ListenAddr": "0.0.0.0:2377"]
         if let given = command.advertiseAddr { body["AdvertiseAddr"] = .string(given) }
         return body
     }

@@ -1,5 +1,6 @@
 import HTTPAPI
 import JSONWire
+import Terminal
 import Waiting
 
 /// What a service's tasks and their health checks have printed, as plain lines for the page.

@@ -2,6 +2,7 @@ import ArgumentParser
 import Base
 import HTTPAPI
 import LinuxSystem
+import Terminal
 
 struct UICommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -17,8 +18,7 @@ struct UICommand: AsyncParsableCommand {
     func run() async throws {
         let daemon = socket.daemon(for: "ui")
         _ = try await daemon.send("GET", ["swarm", "overview"])
-        let token = KernelRandom.bytes(16).map { String(UInt16($0) + 256, radix: 16).dropFirst() }
-            .joined()
+        let token = KernelRandom.bytes(16).hexadecimal()
         let client = APIClient(socketPath: daemon.client.socketPath, timeoutMilliseconds: 10_000)
         let page = Page(token: token, daemon: client, showsLogs: logs)
         let address = SocketEndpoint(address: .v4(IPv4Address(127, 0, 0, 1)), port: port)

@@ -133,11 +133,9 @@ function paths(nodes) {
   if (nodes.every(node => node.state === "unknown")) return [["busy", "Unknown."]];
   const broken = nodes.filter(node => node.state === "ready" && node.brokenPaths.length)
     .map(node => ["bad", `${node.name} cannot reach ${node.brokenPaths.join(", ")}`]);
-  const older = nodes.filter(node => !node.probes).map(node => node.name);
   return [
     ...broken,
     broken.length ? ["quiet", "Run 'waggle doctor' for the cause."] : ["good", "No node reports a broken path to its backends."],
-    ...older.length ? [["quiet", `Not probed: ${older.join(", ")}`]] : [],
   ];
 }
 

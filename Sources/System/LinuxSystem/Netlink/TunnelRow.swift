@@ -33,8 +33,7 @@ package enum TunnelRow: Hashable, Sendable, CustomStringConvertible {
         case .neighbour(let address, _): "neighbour \(address)"
         case .node(_, let hardware):
             "node of "
-                + hardware.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }
-                .joined(separator: ":")
+                + hardware.hexadecimal(separator: ":")
         }
     }
 

@@ -20,17 +20,10 @@ struct FieldReader: FieldCoder {
     private var end: Int
     /// The number of the current field until it is taken; 0 after the last one.
     private var field = 0
-    private var content = Content.number(0)
+    private var content = ProtobufValue.number(0)
     /// Number of fields taken in this message.
     private var taken = 0
     private(set) var fault: WireFault?
-
-    private enum Content {
-        case number(UInt64)
-        case bytes(Range<Int>)
-        case fixed32(UInt32)
-        case fixed64
-    }
 
     init(_ source: [UInt8], in range: Range<Int>, isStrict: Bool) {
         self.source = source
@@ -171,53 +164,15 @@ struct FieldReader: FieldCoder {
     private mutating func next() {
         field = 0
         guard at < end, fault == nil else { return }
-        let start = at
-        let tag = varint()
-        guard fault == nil else { return }
-        guard tag >> 3 > 0 else {
-            fault = .number(offset: start)
-            return
+        var position = at
+        do {
+            let read = try ProtobufValue.read(source.span, at: &position, end: end)
+            field = read.field
+            content = read.value
+        } catch {
+            fault = error
         }
-        switch tag & 7 {
-        case 0: content = .number(varint())
-        case 1:
-            _ = take(8)
-            content = .fixed64
-        case 2: content = .bytes(take(varint()))
-        case 5:
-            let range = take(4)
-            var pattern: UInt32 = 0
-            for place in range.reversed() { pattern = pattern << 8 | UInt32(source[place]) }
-            content = .fixed32(pattern)
-        default: fault = .kind(UInt8(tag & 7), offset: start)
-        }
-        if fault == nil { field = Int(clamping: tag >> 3) }
-    }
-
-    private mutating func take(_ count: UInt64) -> Range<Int> {
-        guard fault == nil, count <= UInt64(end - at) else {
-            if fault == nil { fault = .truncated(offset: end) }
-            return end..<end
-        }
-        at += Int(count)
-        return (at - Int(count))..<at
-    }
-
-    private mutating func varint() -> UInt64 {
-        let start = at
-        var value: UInt64 = 0
-        var shift: UInt64 = 0
-        while at < end {
-            let byte = source[at]
-            at += 1
-            if shift == 63, byte > 1 { break }
-            value |= UInt64(byte & 0x7f) << shift
-            if byte < 0x80 { return value }
-            shift += 7
-            if shift > 63 { break }
-        }
-        if fault == nil { fault = at < end ? .number(offset: start) : .truncated(offset: end) }
-        return 0
+        at = position
     }
 }
 

@@ -1,3 +1,4 @@
+import Base
 import SwarmCore
 
 /// Encodes fields as bytes.
@@ -16,14 +17,14 @@ struct FieldWriter: FieldCoder {
 
     mutating func number(_ field: Int, _ value: inout UInt64) {
         if value == 0 { return }
-        varint(UInt64(field) << 3)
-        varint(value)
+        bytes.append(varint: UInt64(field) << 3)
+        bytes.append(varint: value)
     }
 
     mutating func bytes(_ field: Int, _ value: inout [UInt8]) {
         if value.isEmpty { return }
-        varint(UInt64(field) << 3 | 2)
-        varint(UInt64(value.count))
+        bytes.append(varint: UInt64(field) << 3 | 2)
+        bytes.append(varint: UInt64(value.count))
         bytes.append(contentsOf: value)
     }
 
@@ -37,7 +38,7 @@ struct FieldWriter: FieldCoder {
 
     mutating func ratio(_ field: Int, _ value: inout Float) {
         if value == 0 { return }
-        varint(UInt64(field) << 3 | 5)
+        bytes.append(varint: UInt64(field) << 3 | 5)
         for shift in [0, 8, 16, 24] {
             bytes.append(UInt8(truncatingIfNeeded: value.bitPattern >> UInt32(shift)))
         }
@@ -45,7 +46,7 @@ struct FieldWriter: FieldCoder {
 
     mutating func id<Kind>(_ field: Int, _ value: inout ObjectID<Kind>) {
         if value == .none { return }
-        varint(UInt64(field) << 3 | 2)
+        bytes.append(varint: UInt64(field) << 3 | 2)
         bytes.append(0)
         let start = bytes.count
         value.append(to: &bytes)
@@ -55,7 +56,7 @@ struct FieldWriter: FieldCoder {
 
     mutating func address(_ field: Int, _ value: inout [InterfaceAddress]) {
         for address in value {
-            varint(UInt64(field) << 3 | 2)
+            bytes.append(varint: UInt64(field) << 3 | 2)
             bytes.append(0)
             let start = bytes.count
             address.append(to: &bytes)
@@ -65,7 +66,7 @@ struct FieldWriter: FieldCoder {
     }
 
     mutating func message<Message: WireMessage>(_ field: Int, _ value: inout Message) {
-        varint(UInt64(field) << 3 | 2)
+        bytes.append(varint: UInt64(field) << 3 | 2)
         let start = open()
         value.fields(&self)
         close(start)
@@ -86,8 +87,8 @@ struct FieldWriter: FieldCoder {
     mutating func refuse(_ field: Int) {}
 
     private mutating func item(_ field: Int, _ text: String) {
-        varint(UInt64(field) << 3 | 2)
-        varint(UInt64(text.utf8.count))
+        bytes.append(varint: UInt64(field) << 3 | 2)
+        bytes.append(varint: UInt64(text.utf8.count))
         bytes.append(contentsOf: text.utf8)
     }
 
@@ -104,22 +105,8 @@ struct FieldWriter: FieldCoder {
             return
         }
         var prefix: [UInt8] = []
-        var rest = length
-        while rest >= 0x80 {
-            prefix.append(UInt8(truncatingIfNeeded: rest) | 0x80)
-            rest >>= 7
-        }
-        prefix.append(UInt8(rest))
+        prefix.append(varint: UInt64(length))
         bytes.replaceSubrange((start - 1)..<start, with: prefix)
-    }
-
-    private mutating func varint(_ value: UInt64) {
-        var rest = value
-        while rest >= 0x80 {
-            bytes.append(UInt8(truncatingIfNeeded: rest) | 0x80)
-            rest >>= 7
-        }
-        bytes.append(UInt8(truncatingIfNeeded: rest))
     }
 }
 

@@ -148,17 +148,11 @@ package struct StateReader: Sendable {
     }
 
     private static func varint(_ bytes: [UInt8], _ at: inout Int) throws(WireFault) -> UInt64? {
-        let start = at
-        var value: UInt64 = 0
-        var shift: UInt64 = 0
-        while at < bytes.count {
-            let byte = bytes[at]
-            at += 1
-            value |= UInt64(byte & 0x7f) << shift
-            if byte < 0x80 { return value }
-            shift += 7
-            if shift > 56 { throw .number(offset: start) }
+        do {
+            return try Varint.read(bytes.span, at: &at, end: bytes.count)
+        } catch {
+            guard case .truncated = error else { throw error }
+            return nil
         }
-        return nil
     }
 }

@@ -1,3 +1,4 @@
+import Base
 import JSONWire
 import SwarmCore
 
@@ -18,7 +19,7 @@ extension ServiceMapping {
         )
         let inherited = image?["Config"]?["Healthcheck"]
         func seconds(_ key: String, _ field: String) -> Int? {
-            check[key]?.stringValue?.seconds
+            check[key]?.stringValue.flatMap { Duration(go: $0) }.map { Int($0.components.seconds) }
                 ?? inherited?[field]?.intValue.map { $0 / 1_000_000_000 }
         }
         let period = seconds("start_period", "StartPeriod") ?? 0

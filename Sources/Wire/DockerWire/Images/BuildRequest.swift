@@ -38,7 +38,7 @@ package struct ImageQuestion: Hashable, Sendable {
         lacksDigest = before?.image.hasPrefix(image + "@") == true
         storedAuth = before?.registryAuth
         needsPulledBuilds =
-            spec.annotations.isProject && state.rulesVersion >= .projects
+            spec.annotations.isProject
             && (before?.image != image || old?.spec.annotations.pulledBuilds == [])
         (name, isLocal) = (ImageName(image), spec.annotations.labels[ServiceLabel.image] == "local")
     }
@@ -136,25 +136,12 @@ struct BuildRequest {
             }
             container.image = reference
         case .keep(let builds), .take(let builds):
-            if occasion != .edit, let older = olderManager {
-                let why =
-                    "cannot copy \(name.tagged) to other nodes: upgrade Waggle on \(older) first"
-                if policy == nil { return ([why], []) }
-                throw DockerFault(409, why)
-            }
             // `docker` has added both for an image of the same name at a registry.
             if name.digest != nil { spec.task.placement?.platforms = [] }
             (container.image, container.builds) = (name.tagged, builds)
-            guard builds == own.builds, call.state.rulesVersion >= .volumes else { break }
+            guard builds == own.builds else { break }
             return (choice.notes, [.offerBuild(builds[0].digest, created: own.created)])
         }
         return (choice.notes, [])
-    }
-
-    /// As a leader it would give the tasks to nodes that pull the name.
-    private var olderManager: String? {
-        call.review.possibleLeaders.first {
-            $0.id != call.node.id && $0.description != nil && $0.level < .images
-        }?.hostname
     }
 }

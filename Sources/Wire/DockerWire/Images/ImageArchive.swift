@@ -1,3 +1,4 @@
+import Base
 import JSONWire
 
 /// Follows the archive of `docker save`, and passes its files on.
@@ -90,8 +91,7 @@ package struct ImageArchive: Sendable {
             } else if name == "index.json" {
                 sources = Self.sources(in: (try? JSONValue(parsing: document)) ?? .null)
             } else {
-                let digits = hash(document).map { String(UInt16($0) + 256, radix: 16).dropFirst() }
-                digests[name] = digits.joined()
+                digests[name] = hash(document).hexadecimal()
             }
         }
         return isPassed ? TarWriter.padding(after: size) : []

@@ -44,9 +44,8 @@ struct TaskForecast {
         }
         let unplaced = forecast.unplaced.values.filter { $0.service.map(services.contains) == true }
             .sorted { $0.shortName < $1.shortName }
-        let known = before.withVolumeRecords
         let leaving = new.flatMap { task in
-            Self.dataLeft(by: task, known, forecast.state).map { hostname, volumes -> JSONValue in
+            Self.dataLeft(by: task, before, forecast.state).map { hostname, volumes -> JSONValue in
                 [
                     "task": name(task), "volumes": .strings(volumes), "from": .string(hostname),
                     "to": .optional(task.node.flatMap { after.node($0)?.hostname }),
@@ -62,8 +61,8 @@ struct TaskForecast {
         let sharing = new.flatMap { task in
             forecast.state.otherWriters(beside: task).filter { volume, other in
                 !isInSameFile(other, as: task)
-                    && known.volumes.use(of: volume, by: task.serviceSlot) == nil
-                    && known.volumes[volume, task.node ?? .none]?.globalWriters
+                    && before.volumes.use(of: volume, by: task.serviceSlot) == nil
+                    && before.volumes[volume, task.node ?? .none]?.globalWriters
                         .contains(task.serviceSlot.service) != true
             }
             .map {
@@ -74,7 +73,7 @@ struct TaskForecast {
             new.filter { !taken.contains(Forecast.Place($0)) }.map(name),
             new.filter { taken.contains(Forecast.Place($0)) }.map(name), stopped.map(name),
             unplaced.map { ["task": name($0), "reason": .optional($0.reason?.text)] }, leaving,
-            sharing, Self.splits(known, forecast.state),
+            sharing, Self.splits(before, forecast.state),
         ]
         lists = zip(lists, all).map { ($0.key, $1) }
     }

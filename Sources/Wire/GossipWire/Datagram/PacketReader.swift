@@ -1,3 +1,4 @@
+import Base
 package import Gossip
 
 /// The requirements that incoming packets have to meet.
@@ -109,7 +110,7 @@ package struct PacketReader {
         }
         let content = bytes.extracting(checksumBytes..<bytes.count)
         let claimed = bytes.uint32(at: 1)
-        let computed = Checksum.of(content)
+        let computed = CRC32.of(content, .ieee)
         guard claimed == computed else {
             pass.report.refuse(.message(.checksum(claimed: claimed, computed: computed)))
             return

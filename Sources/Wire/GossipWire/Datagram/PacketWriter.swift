@@ -1,3 +1,4 @@
+import Base
 package import Gossip
 
 /// Packs as many messages as fit into the content of one datagram.
@@ -116,7 +117,7 @@ package struct PacketWriter {
         guard frame.hasChecksum else { return Content(bytes: best, taken: taken) }
         var checked: [UInt8] = [MessageType.checksummed.rawValue]
         checked.reserveCapacity(checksumBytes + best.count)
-        checked.append(uint32: Checksum.of(best.span))
+        checked.append(uint32: CRC32.of(best.span, .ieee))
         checked += best
         return Content(bytes: checked, taken: taken)
     }

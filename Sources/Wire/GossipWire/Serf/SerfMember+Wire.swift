@@ -1,4 +1,5 @@
 package import Gossip
+import JSONWire
 
 // Payloads inside other messages: tags in a member's meta, coordinates in acks, members and keys
 // in responses to queries.
@@ -189,6 +190,14 @@ extension SerfMember {
 }
 
 extension SerfKeyAnswer {
+    /// serf sends keys in base64.
+    private static func text(of key: [UInt8]) -> [UInt8] { Array(Base64.encode(key).utf8) }
+
+    /// Empty for invalid text.
+    private static func key(in text: [UInt8]) -> [UInt8] {
+        Base64.decode(String(decoding: text, as: UTF8.self)) ?? []
+    }
+
     private static let keysMax = 1024
 
     /// Encodes the payload of a query about `key`.
@@ -232,8 +241,8 @@ extension SerfKeyAnswer {
                 switch try reader.field() {
                 case .result: isSuccess = try reader.flag()
                 case .message: message = try reader.bytes()
-                case .keys: keys = try reader.list(countMax: Self.keysMax)
-                case .primaryKey: primaryKey = try reader.bytes()
+                case .keys: keys = try reader.list(countMax: Self.keysMax).map(Self.key)
+                case .primaryKey: primaryKey = Self.key(in: try reader.bytes())
                 default: try reader.skip()
                 }
             }
@@ -247,11 +256,11 @@ extension SerfKeyAnswer {
         var out: [UInt8] = [SerfMessageType.keyResponse.rawValue]
         out.append(map: 4)
         out.append(.keys)
-        if keys.isEmpty { out.appendNone() } else { out.append(list: keys) }
+        if keys.isEmpty { out.appendNone() } else { out.append(list: keys.map(Self.text)) }
         out.append(.message)
         out.append(raw: message)
         out.append(.primaryKey)
-        out.append(raw: primaryKey)
+        out.append(raw: Self.text(of: primaryKey))
         out.append(.result)
         out.append(flag: isSuccess)
         return out

@@ -36,13 +36,9 @@ extension PeerRecord {
 
     /// Encodes the value of an entry.
     package var bytes: [UInt8] {
-        let hardware = hardwareAddress.map { byte in
-            let digits = String(byte, radix: 16)
-            return digits.utf8.count == 1 ? "0" + digits : digits
-        }
         var out: [UInt8] = []
         out.append(field: 1, text: "\(address)/\(prefixBits)")
-        out.append(field: 2, text: hardware.joined(separator: ":"))
+        out.append(field: 2, text: hardwareAddress.hexadecimal(separator: ":"))
         out.append(field: 3, text: tunnelAddress.description)
         return out
     }

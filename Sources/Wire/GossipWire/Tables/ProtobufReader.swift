@@ -1,3 +1,4 @@
+import Base
 import Gossip
 
 /// One encoded field.
@@ -81,21 +82,13 @@ struct ProtobufReader: ~Escapable {
         return ProtobufField(number: number, content: content, offset: offset)
     }
 
-    /// Reads a varint: seven bits in each byte, the lowest first; at most ten bytes.
     mutating func varint() throws(TableFault) -> UInt64 {
-        let start = at
-        var value: UInt64 = 0
-        var shift: UInt64 = 0
-        while at < end {
-            let byte = bytes[at]
-            at += 1
-            // The tenth byte holds only the last bit.
-            if shift == 63, byte > 1 { throw .number(offset: start) }
-            value |= UInt64(byte & 0x7f) << shift
-            if byte < 0x80 { return value }
-            shift += 7
+        do {
+            return try Varint.read(bytes, at: &at, end: end)
+        } catch {
+            if case .number(let offset) = error { throw .number(offset: offset) }
+            throw .truncated(needed: end + 1, have: end)
         }
-        throw .truncated(needed: at + 1, have: end)
     }
 
     /// Skips `count` bytes and returns their range.

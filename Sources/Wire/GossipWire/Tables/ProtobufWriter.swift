@@ -1,17 +1,10 @@
+import Base
+
 /// Produces the same protobuf bytes as Docker's encoder: fields in the order of their numbers,
 /// varints in their shortest form, no fields with a zero or empty value.
 ///
 /// Docker's nodes accept other encodings too, but tests compare the bytes with captures.
 extension Array where Element == UInt8 {
-    mutating func append(varint value: UInt64) {
-        var left = value
-        while left >= 0x80 {
-            append(UInt8(truncatingIfNeeded: left) | 0x80)
-            left >>= 7
-        }
-        append(UInt8(left))
-    }
-
     mutating func append(field: UInt32, integer value: UInt64) {
         if value == 0 { return }
         append(varint: UInt64(field) << 3)
@@ -45,7 +38,4 @@ extension Array where Element == UInt8 {
 }
 
 /// Size of a number as a varint.
-func varintBytes(_ value: Int) -> Int {
-    precondition(value >= 0, "a length of \(value)")
-    return Swift.max(1, (Int.bitWidth - value.leadingZeroBitCount + 6) / 7)
-}
+func varintBytes(_ value: Int) -> Int { Varint.bytes(of: UInt64(value)) }

@@ -1,3 +1,4 @@
+import Base
 package import Gossip
 
 // Sent only to nodes that support this extension (docs/internals/decisions.md, 0010).

@@ -1,3 +1,4 @@
+import Base
 import DequeModule
 
 /// The cluster state with its recent changes, for watches.
@@ -80,12 +81,7 @@ package struct ClusterStore: Sendable {
     /// Returns the changes after `version`, whose entry the watcher has seen completely.
     package func changes(after version: Version) -> WatchResult {
         guard version >= floor else { return .tooFarBehind }
-        var low = 0
-        var high = history.count
-        while low < high {
-            let middle = (low + high) / 2
-            if history[middle].version <= version { low = middle + 1 } else { high = middle }
-        }
+        let low = history.partitioningIndex { $0.version > version }
         let news =
             low + 1 == history.count ? history[low].changes : history[low...].flatMap(\.changes)
         return .changes(news, through: state.applied)

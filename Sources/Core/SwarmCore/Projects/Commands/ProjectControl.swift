@@ -36,13 +36,6 @@ package struct ProjectControl: Sendable {
     private func refusal(on node: NodeID) -> String? {
         let project = request.project
         let owners = all.map(\.spec.annotations).filter(\.isProject)
-        if state.rulesVersion < .stops {
-            let older = state.managers.filter { $0.manager?.rules ?? .first < .stops }.map(
-                \.callName
-            ).sorted()
-            return
-                "a manager is too old for this command; upgrade Waggle on \(older.isEmpty ? "all managers" : older.joined(separator: ", ")) first"
-        }
         if project == "" || all.isEmpty && request.verb != .down {
             return
                 "the project \(project) is not deployed; run 'waggle deploy', or see 'docker compose ls'"

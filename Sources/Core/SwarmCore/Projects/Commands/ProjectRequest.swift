@@ -37,7 +37,7 @@ package struct ProjectRequest: Hashable, Sendable, Codable {
     /// Where the project was found; nil if the user has named it.
     package var folder: String?
     package var deletesVolumes = false
-    /// For `deletesVolumes`; nil if the user has only named the project, and from an older command.
+    /// For `deletesVolumes`; nil if the user has only named the project.
     package var file: File?
     /// The `ProjectStatus.heldVolumes` of the survey, since their services are gone at the deletion.
     var heldVolumes: [String: String]?
@@ -91,8 +91,6 @@ package struct ProjectStatus: Hashable, Sendable, Codable {
     /// The copies to delete.
     var volumes: [Volume] = []
     /// The volumes that a service outside the Compose file mounts, each with its name.
-    ///
-    /// An older manager leaves it out of a survey. It would also delete volumes that the file does not have.
     var heldVolumes: [String: String]?
     /// A few words for each service or volume.
     var progress: [String: String] = [:]

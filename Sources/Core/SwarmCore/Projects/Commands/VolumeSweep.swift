@@ -93,7 +93,7 @@ package struct VolumeSweep: Sendable {
         }
         let names = Set((own + used).map(\.name) + mounts.map(\.source)).filter(\.isVolumeName)
             .sorted()
-        let nodes = state.allNodes.filter { state.canInspect($0) && $0.level >= .sweeps }
+        let nodes = state.allNodes.filter(\.reportsVolumes)
         return Dictionary(
             uniqueKeysWithValues: nodes.map {
                 ($0.id, Question(project: request.project, names: names))
@@ -208,10 +208,8 @@ package struct VolumeSweep: Sendable {
             return "the volume \(record.name) is being moved; try again after that"
         }
         guard let node = state.node(record.node), answers[node.id] == nil else { return nil }
-        let start = "\(node.callName) has a copy of \(record.name), and"
-        if node.level < .sweeps { return "\(start) is too old to delete it; upgrade Waggle there" }
         return
-            "\(start) does not answer; start that node and its engine, or if it is gone for good, run 'docker node rm \(node.id)'"
+            "\(node.callName) has a copy of \(record.name), and does not answer; start that node and its engine, or if it is gone for good, run 'docker node rm \(node.id)'"
     }
 
     private func reasonToKeep(_ copy: Copy, on node: NodeID, _ answers: Answers) -> String? {

@@ -1,14 +1,5 @@
 /// The step from the homes of rules 2 and 3 to records.
 extension ClusterState {
-    /// The state with its records, also while some managers still need homes.
-    package var withVolumeRecords: ClusterState {
-        if homes.count == 0 { return self }
-        var state = self
-        state.convertHomes(Stamp(version: applied, time: .zero))
-        state.changes = []
-        return state
-    }
-
     /// Replaces all homes; it changes no task, and homes that disagree become separate records.
     mutating func convertHomes(_ stamp: Stamp) {
         let all = homes.all

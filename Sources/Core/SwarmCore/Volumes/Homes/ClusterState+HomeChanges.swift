@@ -60,7 +60,7 @@ extension ClusterState {
     /// The home that a step applies to.
     ///
     /// Throws: why the step is not possible.
-    package func home(for change: HomeChange) throws(Rejection) -> Home {
+    func home(for change: HomeChange) throws(Rejection) -> Home {
         func refusal(_ text: String) -> Rejection { Rejection(.failedPrecondition, text) }
         guard rulesVersion >= .homes else { throw refusal("upgrade Waggle on all managers first") }
         guard rulesVersion < .volumes else { throw refusal("the swarm was upgraded; try again") }

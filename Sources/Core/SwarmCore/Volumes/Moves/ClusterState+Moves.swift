@@ -43,9 +43,7 @@ extension ClusterState {
     /// Cancels the moves whose manager has not renewed them.
     func expiredMoves(at time: Timestamp) -> [Command] {
         volumes.common.moves.filter { $0.until <= time }.map { move in
-            rulesVersion >= .volumes
-                ? .changeVolumes(VolumeChange(.cancel, move.slot, node: move.target, id: move.id))
-                : .changeHome(HomeChange(.cancel, move.slot, to: move.target, move: move.id))
+            .changeVolumes(VolumeChange(.cancel, move.slot, node: move.target, id: move.id))
         }
     }
 

@@ -18,7 +18,7 @@ package struct MoveEnd: Sendable {
         package var bindSources: [String]
         /// Whether data on the target may be set aside.
         package var replaces: Bool
-        /// Nil unless both ends have said that they know it; they use SHA-256 then.
+        /// Only 0.4.0 reads it; without it, that release would use SHA-256.
         package var checksum: Checksum?
     }
 
@@ -55,7 +55,7 @@ package struct MoveEnd: Sendable {
         package var digest: [UInt8] = []
         /// What the operator should know.
         package var notes: [String] = []
-        /// The checksums that the node knows besides SHA-256; earlier versions say nothing.
+        /// Only a manager of 0.4.0 reads it, to choose `Order.checksum`.
         package var checksums: [String]?
 
         /// An answer that only says that the request is done.

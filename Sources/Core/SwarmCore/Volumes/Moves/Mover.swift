@@ -64,8 +64,6 @@ package struct Mover: Engine, Sendable {
     private let replaces: Bool
     private var order: MoveEnd.Order?
     private var offer = MoveEnd.Offer()
-    /// Nil once an end has shown that it does not know it.
-    private var checksum: MoveEnd.Checksum? = .gmac
     /// The current step and those after it.
     private var steps: Deque<Step>
     private var limit = Moment.distantFuture
@@ -89,9 +87,7 @@ package struct Mover: Engine, Sendable {
         at now: Moment
     ) throws(Rejection) {
         (self.state, self.replaces) = (state, replaces)
-        let isOld = state.rulesVersion < .volumes && change.step == .choose
-        if isOld { _ = try state.home(for: HomeChange(.set, change.slot, to: change.node)) }
-        let planned = isOld ? state : try Self.plan(change, in: state)
+        let planned = try Self.plan(change, in: state)
         move =
             planned.move(change.id) ?? VolumeMove(id: change.id, of: change.slot, to: change.node)
         // The plan of a copy has checked that already.
@@ -277,9 +273,6 @@ package struct Mover: Engine, Sendable {
     }
 
     private mutating func take(_ replies: [MoveEnd.Reply], to step: Step, at now: Moment) {
-        for reply in replies where reply.checksums?.contains(checksum?.rawValue ?? "") != true {
-            checksum = nil
-        }
         let notes = replies.flatMap(\.notes).prefix(20).map { $0.prefix(300) }
         switch step {
         case .offer:
@@ -368,7 +361,7 @@ package struct Mover: Engine, Sendable {
                 $0.kind == .bind && $0.bind?.makesSource != true
             }.map(\.source),
             replaces: replaces,
-            checksum: isStopped ? checksum : nil
+            checksum: isStopped ? .gmac : nil
         )
     }
 
@@ -409,7 +402,6 @@ package struct Mover: Engine, Sendable {
     }
 
     private mutating func warnOfChoice() {
-        let state = state.withVolumeRecords
         for use in state.currentUses(of: move.slot) {
             guard let kind = state.volumes[use.name, move.target]?.mark.kind,
                 kind == .outdated || kind == .unfinished

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# A project that 0.3.0 has deployed loses no row, request or task in the upgrade, and nothing of it runs again.
+# A project that 0.4.0 has deployed loses no row, request or task in the upgrade, and nothing of it runs again.
 # Two nodes outside the swarm keep their join and their checked endpoints.
 declare current work
 
@@ -9,7 +9,7 @@ check "node2 joins" on 2 swarm join --token "$(docker swarm join-token -q manage
 check "node3 joins" on 3 swarm join --token "$(docker swarm join-token -q worker)" 192.0.2.1:2377
 BRIDGE=$(docker network inspect -f '{{(index .IPAM.Config 0).Subnet}}' bridge | sed 's,\.0/.*,.1,')
 export BRIDGE
-check "0.3.0 deploys the project" waggle_on 1 deploy
+check "0.4.0 deploys the project" waggle_on 1 deploy
 check "and runs a command once" waggle_on 1 deploy once
 
 for n in 4 5; do check "node$n joins a gossip cluster" waggle_on "$n" join 192.0.2.4; done
@@ -54,7 +54,7 @@ for n in 1 2 3; do
     upgrade "$n"
     eventually "all nodes are ready" is_ready
     eventually "Compose lists the project" prints 'shop-db-1 .*healthy' docker compose ps
-    [ "$n" = 3 ] || check "a signal names the older node" refuses 'upgrade Waggle on node3' docker kill -s HUP shop-db-1
+    check "the mixed swarm takes changes" docker config create "after-$n" compose.yaml
 done
 for n in 5 4; do
     upgrade "$n"

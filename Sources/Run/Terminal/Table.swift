@@ -1,0 +1,72 @@
+import Base
+package import JSONWire
+
+/// A text table.
+///
+/// Columns are as wide as their widest cell and two spaces apart; lines have no trailing spaces.
+package struct Table {
+    private let header: [String]
+    private var rows: [[String]] = []
+
+    package init(_ header: [String]) {
+        self.header = header
+    }
+
+    /// Adds a row with one cell for each column.
+    package mutating func add(_ cells: [String]) {
+        precondition(cells.count == header.count, "\(cells.count) cells, \(header.count) columns")
+        rows.append(cells.map { $0.printable() })
+    }
+
+    /// The lines, without a newline after the last.
+    package var text: String {
+        let all = [header] + rows
+        let widths = header.indices.map { column in all.map { $0[column].count }.max() ?? 0 }
+        return all.map { row in
+            var line = ""
+            for (column, cell) in row.enumerated() {
+                let isLast = column == row.count - 1
+                line += isLast ? cell : cell.padded(to: widths[column] + 2)
+            }
+            return line.trimmingSpacesAtEnd
+        }.joined(separator: "\n")
+    }
+
+    /// The text of a value: `-` for a missing one, commas between list elements, the address of an
+    /// upstream object.
+    package static func cell(_ value: JSONValue?) -> String {
+        switch value {
+        case nil, .null?: return "-"
+        case .bool(let truth)?: return truth ? "yes" : "no"
+        case .number(let number)?: return number.text
+        case .string(let text)?: return text.isEmpty ? "-" : text.printable()
+        case .array(let elements)?:
+            return elements.isEmpty ? "-" : elements.map { cell($0) }.joined(separator: ",")
+        case .object?: return cell(value?["address"])
+        }
+    }
+
+    /// An age such as `59s`, `59m`, `47h` or `3d`.
+    package static func age(_ seconds: Int?) -> String {
+        guard let seconds else { return "-" }
+        switch seconds {
+        case ..<60: return "\(seconds)s"
+        case ..<3600: return "\(seconds / 60)m"
+        case ..<172_800: return "\(seconds / 3600)h"
+        default: return "\(seconds / 86_400)d"
+        }
+    }
+}
+
+extension String {
+    /// With spaces after it, up to this many characters.
+    package func padded(to width: Int) -> String {
+        self + String(repeating: " ", count: max(0, width - count))
+    }
+
+    var trimmingSpacesAtEnd: String {
+        var text = self
+        while text.hasSuffix(" ") { text.removeLast() }
+        return text
+    }
+}
