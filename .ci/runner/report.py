@@ -5,6 +5,23 @@ import pathlib
 import time
 
 from runner.results import Result
+from runner.table import ROOT
+
+TIMES_HEADER = (
+    "# Each check's seconds of CPU and of the clock on two cores; docs/internals/testing.md has the method.\n"
+)
+
+
+def keep_times(results: dict[str, Result]) -> None:
+    """Writes .build-checks/times.txt: .ci/times.txt with the times of the checks that have passed in this folder."""
+    file = ROOT / ".build-checks/times.txt"
+    known = [path.read_text() for path in (ROOT / ".ci/times.txt", file) if path.exists()]
+    rows = {line.split(maxsplit=2)[2]: line for text in known for line in text.splitlines()[1:]}
+    for name, result in results.items():
+        if not result.failures and not result.skips:
+            rows[name] = f"{result.cpu:6.0f} {result.seconds:6.0f}  {name}"
+    file.parent.mkdir(exist_ok=True)
+    file.write_text(TIMES_HEADER + "".join(f"{rows[name]}\n" for name in sorted(rows)))
 
 
 def machine_cpu() -> float:
@@ -22,6 +39,7 @@ class Report:
 
     def close(self, results: dict[str, Result]) -> int:
         """Prints the report, and returns the exit status."""
+        keep_times(results)
         tests = [(seconds, test) for result in results.values() for test, seconds in result.test_seconds.items()]
         if tests:
             print("── the slowest tests", *(f"{s:8.1f} s  {test}" for s, test in sorted(tests)[:-11:-1]), sep="\n")

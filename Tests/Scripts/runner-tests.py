@@ -166,7 +166,8 @@ class RealTable(unittest.TestCase):
 
     def test_a_scenario_is_an_input_only_of_itself(self):
         self.assertEqual(self.readers("Tests/Scripts/stacks/scenarios/doctor/check.sh"), {"stack/doctor"})
-        self.assertEqual(self.readers("Tests/Scripts/machine/scenarios/volumes.sh"), {"guest/volumes"})
+        guests = {"guest/volumes/encryption/restarts"}
+        self.assertEqual(self.readers("Tests/Scripts/machine/scenarios/volumes.sh"), guests)
         self.assertEqual(self.readers(".ci/passed.txt"), set())
 
     def test_an_edit_repeats_only_the_checks_that_read_the_file(self):
@@ -175,7 +176,7 @@ class RealTable(unittest.TestCase):
         self.assertEqual(self.readers("Tests/Scripts/healing/ledger.py"), {"churn", "flows"})
         self.assertEqual(self.readers("fixtures/raft/frames.txt"), {"all/RaftWire", "mutations/raft"})
         self.assertLessEqual(self.readers("Package.resolved"), self.readers(".ci/runner/results.py"))
-        self.assertLess({"all/Raft", "churn", "guest/volumes"}, self.readers("Package.resolved"))
+        self.assertLess({"all/Raft", "churn", "guest/arm64"}, self.readers("Package.resolved"))
 
     def test_each_fixture_that_a_suite_names_is_an_input(self):
         for check in (check for check in TABLE.values() if check.suite and "proof" in check.levels):
@@ -186,7 +187,7 @@ class RealTable(unittest.TestCase):
 
     def test_a_source_is_an_input_of_all_that_link_it(self):
         readers = self.readers("Sources/Wire/DockerWire/Task+JSON.swift")
-        self.assertLess({"all/Routes", "stack/doctor", "guest/arm64", "upgrade/7ac1d596", "fuzz", "image"}, readers)
+        self.assertLess({"all/Routes", "stack/doctor", "guest/arm64", "upgrade/8212e2ad", "fuzz", "image"}, readers)
         self.assertNotIn("all/Raft", readers)
 
     def test_each_input_exists(self):
@@ -209,6 +210,7 @@ class RealTable(unittest.TestCase):
 
     def test_each_built_test_runs_once_before_a_release(self):
         checks = [check for check in TABLE.values() if check.suite and {"all", "proof"} & set(check.levels)]
+        checks += [check for check in TABLE.values() if check.suite == "Peer" and "ci" in check.levels]
         for folder in FOLDERS.values():
             words = [f"{folder}/wagglePackageTests.xctest", "--testing-library", "swift-testing", "--list-tests"]
             for test in subprocess.check_output(words, text=True).split():

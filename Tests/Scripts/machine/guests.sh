@@ -5,7 +5,8 @@
 # shellcheck disable=SC2016 # The guests expand the variables of their commands.
 # `image` is the directory of make-image, `work` one for this scenario, and `space` the namespace's name.
 # `kinds[N]` is `apparmor`, `old`, `newest` or `arm64` for a guest that is no plain Debian 13.
-declare here image root work space
+# `is_shared` is set after the first scenario on these guests, which has booted them and made their swarm.
+declare here image is_shared root work space
 declare -a kinds
 output=$work/output
 
@@ -54,6 +55,7 @@ boot() {
     # Without room for a second processor, QEMU makes atomic instructions plain ones. They are then no memory barriers,
     # and a guest can miss an interrupt of its disk for good.
     for n; do
+        [ ! -e "$work/node$n.pid" ] || [ -z "$is_shared" ] || continue
         kind=${kinds[n]:-plain} kernel=$image disk=disk.raw emulator=(x86_64 -cpu Westmere) more=()
         local words="console=ttyS0 clearcpuid=cx16"
         prepare "$kind"
@@ -147,6 +149,7 @@ answers() { client curl --noproxy '*' -fs -m 5 "http://$1/hostname"; }
 # `installer` is another command that installs Waggle.
 install_package() {
     local n
+    [ -z "$is_shared" ] || return 0
     for n; do
         check "node$n installs the package" on "$n" '
             [ "$(uname -m)" != x86_64 ] || install /mnt/docker /usr/local/bin/
@@ -163,6 +166,7 @@ install_package() {
 # Runs `waggle setup` on guests and makes them a swarm with a service on each, published at port 8080.
 make_swarm() {
     local n
+    [ -z "$is_shared" ] || return 0
     for n; do check "node$n is set up" on "$n" 'waggle setup --yes'; done
     check "the swarm is created" on 1 'docker swarm init && docker network create -d overlay shop'
     if [ $# -gt 1 ]; then check "node2 joins" on 2 "$(on 1 'docker swarm join-token worker | grep docker')"; fi
