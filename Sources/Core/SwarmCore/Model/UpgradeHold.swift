@@ -4,7 +4,7 @@ package import Base
 /// are upgraded.
 ///
 ///     rules below the floor    the leader follows the nodes, grants addresses, and raises the rules
-///     an outdated node is up   the leader does all its work, and nobody calls that node
+///     an outdated node is up   the leader does all its work; managers send that node no calls
 ///
 /// In both cases containers run on, and users can only demote and remove nodes. An outdated node
 /// keeps its session: if it were refused, it would be called down, and its database could start twice.
