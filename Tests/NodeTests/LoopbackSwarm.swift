@@ -92,8 +92,8 @@ struct LoopbackSwarm {
         let body = #"{"Name": "\#(name)", "Data": "eA=="}"#
         let isWritten = try await eventually {
             let status = try await docker("POST", "configs/create", body: body, on: node).status
-            // An attempt without an answer may have taken effect.
-            return status == 201 || status == 409
+            // An attempt without an answer may have taken effect. An upgrade's hold is a 409 too.
+            return status == 409 ? try await configs(on: node).contains(name) : status == 201
         }
         try #require(isWritten, "\(node.complaints)")
     }
@@ -121,11 +121,15 @@ struct LoopbackSwarm {
     func expectSurvival(of managers: [Node], configs names: Set<String>) async throws {
         try await expectHealthy(managers)
         for node in managers { #expect(try await configs(on: node) == names) }
+        // Managers of an earlier release hold the swarm until each has told its new version.
+        try await write("whole", on: managers[0])
         try await managers[0].end(SIGKILL)
         try await write("survived", on: managers[1])
         for node in managers.dropFirst() {
             #expect(
-                try await eventually { try await configs(on: node) == names.union(["survived"]) }
+                try await eventually {
+                    try await configs(on: node) == names.union(["whole", "survived"])
+                }
             )
         }
     }
