@@ -32,11 +32,15 @@ struct VolumeTests {
         arguments: [
             (DataStory.renames, ["second writers", "global starts"]), (.pins, ["starts"]),
             (.clones, ["remove", "unused copies"]), (.absences, ["starts"]), (.groups, ["groups"]),
+            (.defaults, ["starts of spool", "starts of shards", "failovers of a shared folder"]),
         ]
     )
     func stories(story: DataStory, expected: [String]) {
         // Not every seed attempts a second writer, or has a report just before an assignment.
-        let worlds = Seeds.of(1...12, atLeast: [.renames: 12, .absences: 4][story] ?? 1).map {
+        let worlds = Seeds.of(
+            1...12,
+            atLeast: [.renames: 12, .absences: 4, .defaults: 4][story] ?? 1
+        ).map {
             (seed: UInt64) in
             var plan = world(seed).plan
             (plan.story, plan.faultMilliseconds) = (story, 25_000)
@@ -63,6 +67,17 @@ struct VolumeTests {
     func planted(defect: SwarmDefect, seed: Int) {
         #expect(
             SwarmWorld.finds("without rows", first: seed) { world($0, defect: defect).afterRun() }
+        )
+    }
+
+    @Test("with the default of 0.4.0, a task starts without its rows")
+    func failoverByDefault() {
+        #expect(
+            SwarmWorld.finds("without rows", first: 1) { seed in
+                var plan = world(seed, defect: .failoverByDefault).plan
+                plan.story = .defaults
+                return SwarmWorld(plan).afterRun()
+            }
         )
     }
 

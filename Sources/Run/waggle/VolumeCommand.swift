@@ -92,7 +92,7 @@ struct VolumeCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Show or set whether volumes are pinned without a label.",
             discussion:
-                "'pinned' pins each named local volume that a service with one task writes to."
+                "With 'pinned', the default, a task waits for the node on whose own disk it writes a named volume or a bind mount. With 'failover', it starts on another node without that data."
         )
 
         @Argument(help: "New default.") var value: Value?

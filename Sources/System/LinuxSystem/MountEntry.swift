@@ -10,6 +10,8 @@ struct MountEntry {
     let root: String
     let point: String
     let isReadOnly: Bool
+    /// Such as `ext4` or `fuse.glusterfs`.
+    let type: Substring
 
     private init?(_ line: Substring) {
         let fields = line.split(separator: " ")
@@ -18,6 +20,7 @@ struct MountEntry {
         root = Self.unescaped(fields[3])
         point = Self.unescaped(fields[4])
         isReadOnly = fields[5].split(separator: ",").contains("ro")
+        type = fields.dropFirst(6).drop { $0 != "-" }.dropFirst().first ?? ""
     }
 
     private static func unescaped(_ text: Substring) -> String {

@@ -10,7 +10,7 @@ struct SwarmData {
     /// The volumes that the operator has removed, and those whose loss the operator has accepted.
     var removed: Set<String> = []
     var waived: Set<String> = []
-    /// The rows that tasks without a label have not found at their start.
+    /// The rows that tasks that may fail over have not found at their start.
     var away: [TaskID: Set<Int>] = [:]
     var story = StoryNotes()
 }
@@ -63,7 +63,7 @@ extension SwarmWorld {
                 fail("\(task.displayName) starts on a barred copy of \(key)")
             }
             if !volume.rows.isSuperset(of: extras.data.rows[key] ?? []) {
-                if key == "files" || key == "dumps" {
+                if key == "files" {
                     extras.data.away[task.id] = extras.data.rows[key]?.subtracting(volume.rows)
                 } else if extras.data.waived.contains(mount.source) {
                     extras.data.rows[key] = volume.rows

@@ -94,10 +94,14 @@ extension SwarmWorld {
                     return world.later(1_000) { _ in post(.answered(node, nil)) }
                 }
                 for claim in survey.claims { machine.engine.volumes.check(claim) }
-                let found = machine.engine.volumes.all.keys.filter(\.isVolumeName).sorted()
+                let found =
+                    machine.engine.volumes.all.keys.filter(\.isVolumeName).sorted()
                     .compactMap(
                         machine.engine.volumes.sighting
                     )
+                    + (survey.folders ?? []).map {
+                        VolumeSighting(folder: $0, isLocal: $0 != Self.sharedFolder)
+                    }
                 world.later(world.generator.within(1...300)) { _ in post(.answered(node, found)) }
             }
         }
@@ -169,7 +173,7 @@ extension SwarmWorld {
         for name in end.names {
             facts.volumes[name] = machine.engine.volumes.sighting(name).map(MoveEnd.Volume.init)
             facts.volumes[name]?.users = machine.users(of: name).map {
-                ($0.displayName, "\($0.id)")
+                ($0.engineName, "\($0.containerTask)")
             }
             facts.volumes[name]?.users += machine.engine.volumes.containers.filter {
                 $0.sources.contains(name)

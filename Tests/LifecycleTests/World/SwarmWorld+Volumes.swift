@@ -9,7 +9,7 @@ enum VolumeOperation: CaseIterable {
     case move, job, rename, changeMount, rollBack, scale, drain, prune, remove, rejoin
 }
 
-/// A pinned database with a reader and a backup job, pinned replicas, and a service without a label.
+/// A pinned database with a reader and a backup job, pinned replicas, and a service that fails over.
 extension SwarmWorld {
     private var database: Service? {
         state.service(named: "db") ?? state.service(named: "postgres")
@@ -17,11 +17,13 @@ extension SwarmWorld {
 
     func createVolumeServices() {
         let job = ServiceSpec.Mode.replicatedJob(concurrentMax: 1, completions: 1)
+        var cache = spec("cache", writes: ["files"])
+        cache.annotations.labels[ServiceLabel.volumes] = "failover"
         submit([
             create("reader", .replicated(replicas: 2), reads: "data"),
             create("dump", job, reads: "data", writes: ["dumps"]),
             create("db", writes: ["data", "logs-a"], isPinned: true),
-            create("cache", writes: ["files"]),
+            .createService(ids.next(), cache),
             create("shard", .replicated(replicas: 2), writes: ["shard"], isPinned: true),
         ])
         // No backup is older than the first use of a volume.
@@ -193,6 +195,13 @@ extension SwarmWorld {
                 figures["fresh starts", default: 0] += 1
                 extras.data.waived.formUnion(lost)
                 submit([.changeVolumes(VolumeChange(.accept, slot, id: generator.next()))])
+            } else if checks.isQuiet, plan.hasOperators, slot.service == "cache",
+                let copy = machines.firstIndex(where: {
+                    problem.contains("on \($0.name) is outdated")
+                })
+            {
+                // A backup knows only a home that the task has left since, and a cache may lose rows.
+                move(slot, to: copy, copies: false)
             } else if problem.contains("different nodes") || problem.contains("has left"), let place
             {
                 // It may be stuck for a volume that it can no longer get.

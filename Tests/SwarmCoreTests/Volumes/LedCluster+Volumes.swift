@@ -12,11 +12,13 @@ extension LedCluster {
     }
 
     /// The same with nodes that check marks; a test makes their reports.
-    static func withMarks() throws -> LedCluster {
-        var cluster = try withHomes()
+    static func withMarks() throws -> LedCluster { try withLevel(.marks) }
+
+    static func withLevel(_ level: NodeLevel, rules: RulesVersion = .newest) throws -> LedCluster {
+        var cluster = try withHomes(rules: rules)
         for node in cluster.state.allNodes {
             guard var description = node.description else { continue }
-            description.level = .marks
+            description.level = level
             try cluster.apply(.describeNode(node.id, description))
         }
         return cluster
@@ -55,7 +57,7 @@ extension LedCluster {
         var description = NodeDescription()
         (description.resources, description.engine) = (Resources(), NodeDescription.Engine())
         (description.hostname, description.problem) = ("\(node)", problem)
-        if state.node(node)?.level == .marks { description.level = .marks }
+        if let level = state.node(node)?.level, level >= .marks { description.level = level }
         description.resources?.memoryBytes = 4 << 30
         try apply(.describeNode(node, description))
     }

@@ -67,10 +67,15 @@ final class PinTests {
         case "anywhere":
             try label(db, "anywhere")
             try label(db, nil)
+        case "unpin" where isByDefault:
+            let change = VolumeChange(.unpin, ServiceSlot(service: "postgres", slot: 1))
+            let state = cluster.state
+            #expect(throws: Rejection.self) { try state.trying(change) }
         case "unpin": try cluster.change(.unpin, of: "postgres")
         default: break
         }
-        let endings = ["anywhere", "unpin"] + (isByDefault ? ["failover"] : ["drop", "heir"])
+        // The default pins again what a service without a label writes.
+        let endings = isByDefault ? ["failover"] : ["anywhere", "unpin", "drop", "heir"]
         #expect(try waits(db) == !endings.contains(event))
     }
 
@@ -141,8 +146,8 @@ final class PinTests {
         let db = try cluster.makeDatabase()
         try cluster.pass()
         if wasScaled { try cluster.update(db) { $0.mode = .replicated(replicas: 2) } }
-        try cluster.upgrade()
+        try cluster.upgrade(to: .oneShots)
         try cluster.update(db) { $0.mode = .replicated(replicas: 2) }
-        #expect(try waits(db) == !wasScaled)
+        #expect(cluster.state.volumes.allRecords.allSatisfy(\.pins.isEmpty) == wasScaled)
     }
 }

@@ -14,6 +14,9 @@ extension ClusterState {
             {
                 return []
             }
+            if rulesVersion >= .keptData, mount.name.isPath, mount.isPinned, !use.isHeld {
+                return isPinned(mount, on: use.node) ? [use.node] : []
+            }
             let own = volumes[use.name, use.node]
             if use.isHeld || own?.mark.kind != .remote && (mount.isOwner || use.data != 0) {
                 return [use.node]

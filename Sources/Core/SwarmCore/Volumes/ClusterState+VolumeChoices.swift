@@ -187,7 +187,7 @@ extension ClusterState {
 
     /// Gives a record a mark that replaces any other, and that a new volume may get too.
     @discardableResult
-    private mutating func renew(
+    mutating func renew(
         _ old: VolumeRecord,
         as data: UInt64,
         _ stamp: Stamp
@@ -199,6 +199,7 @@ extension ClusterState {
                 .planned, false, false, false
             )
         }
+        if record.disk == .covered { record.disk = .unknown }
         point(volumes.uses(of: old.name, on: old.node), at: record)
         write(record, stamp)
         return record
@@ -206,10 +207,11 @@ extension ClusterState {
 
     /// Lets the next tasks of some slots start only on a record's volume.
     mutating func hold(_ uses: [VolumeUse], at record: VolumeRecord) {
+        let rules = rulesVersion
         for var use in uses {
             // A pin goes where the data goes.
             let pins = volumes[use.name, use.node]?.pins ?? []
-            volumes[record.name, record.node]?.add(pins)
+            volumes[record.name, record.node]?.add(pins, rules)
             if let projects = volumes[use.name, use.node]?.projects, projects != VolumeProjects() {
                 volumes[record.name, record.node]?.projects = projects
             }

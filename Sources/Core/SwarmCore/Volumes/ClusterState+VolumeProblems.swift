@@ -105,6 +105,13 @@ extension ClusterState {
                     fix: advice(record.hostname)
                 )
         }
+        if record.disk == .covered {
+            return Complaint(
+                "\(task) has written \(use.name) to the disk of \(record.hostname), and a shared file system now hides these files",
+                fix:
+                    "copy what you need from below that mount, then run 'waggle volume accept \(task)'"
+            )
+        }
         if record.isMissing || record.wasLost {
             return
                 Complaint(

@@ -15,6 +15,10 @@ package struct VolumeReport: Hashable, Sendable {
 /// How the records follow the disks.
 extension ClusterState {
     mutating func take(_ report: VolumeReport, from node: NodeID, _ stamp: Stamp) {
+        if let found = report.found, found.isFolder == true, take(folder: found, from: node, stamp)
+        {
+            return
+        }
         let known = volumes[report.name, node]
         guard known?.claim == report.asked, volumes.move(of: report.name, on: node) == nil else {
             return
@@ -45,6 +49,7 @@ extension ClusterState {
         }
         var record = record(of: report.name, on: node)
         record.isEmpty = found.isEmpty
+        if found.isFolder == true, found.isLocal { record.disk = .own }
         if !found.isLocal {
             (record.mark, record.stage, record.isMissing) = (VolumeMark(.remote), .exists, false)
             point(volumes.uses(of: record.name, on: node), at: record)
@@ -142,7 +147,12 @@ extension ClusterState {
         let uses = volumes.uses(of: old.name, on: old.node, limit: 1)
         let isNeeded =
             old.isOwned && old.wasPinned
-            || uses.contains { services[$0.service] != nil || active($0)?.mount.isPinned == true }
+            || uses.contains { use in
+                // Whoever removes a stack and its volume wants to begin anew, unless a label objects.
+                services[use.service] != nil
+                    || active(use).map { $0.mount.isPinned && $0.mount.swarmDefault != .pins }
+                        == true
+            }
         guard isNeeded, old.mark.data != 0 else { return erase(old, stamp) }
         if old.isMissing { return }
         var record = old

@@ -74,6 +74,8 @@ extension ClusterState {
         (use.task, use.service, use.assignedAt) = (task.id, user.service.value.id, stamp.time)
         use.isWriter = mount.isWritten && !user.isJob
         use.isNew = rulesVersion >= .pins && old?.isNew != false
+        // A slot that has left a shared folder has written nothing on this node yet.
+        if mount.isDefaultFolder, old?.node != place { use.isNew = true }
         volumes.write(use)
         // A move or a report may have come between the scheduler's choice and this entry.
         return place == node && !record.mark.isBarred ? record.claim : VolumeClaim(mount.name)
@@ -103,7 +105,8 @@ extension ClusterState {
             if record.stage != .planned { record.stage = record.isEmpty ? .planned : .exists }
             point(volumes.uses(of: mount.name, on: node), at: record)
         }
-        (record.wasPinned, record.isAccepted) = (record.wasPinned || mount.isPinned, false)
+        record.wasPinned = record.wasPinned || mount.isPinned && mount.swarmDefault != .pins
+        record.isAccepted = false
         write(record, stamp)
         return record
     }
@@ -134,7 +137,7 @@ extension ClusterState {
             if hasRun {
                 noteRun(of: task, on: node, mount, claims[mount.name], stamp)
             } else if task.status.container == nil {
-                release(mount.name, of: task, on: node, stamp)
+                release(mount, of: task, on: node, stamp)
             }
         }
         for use in volumes.uses(of: task.serviceSlot)
@@ -212,15 +215,16 @@ extension ClusterState {
 
     /// Frees a slot whose first task has ended without a container, and so without data.
     private mutating func release(
-        _ name: String,
+        _ mount: DataMount,
         of task: SwarmTask,
         on node: NodeID,
         _ stamp: Stamp
     ) {
-        guard let record = volumes[name, node], record.stage == .planned,
-            record.mark.generation == 0,
-            let use = volumes.use(of: name, by: task.serviceSlot), use.task == task.id,
-            use.node == node
+        guard let record = volumes[mount.name, node],
+            let use = volumes.use(of: mount.name, by: task.serviceSlot), use.task == task.id,
+            use.node == node,
+            mount.isDefaultFolder
+                ? use.isNew : record.stage == .planned && record.mark.generation == 0
         else { return }
         forget(use, stamp)
     }
@@ -246,6 +250,7 @@ extension ClusterState {
     /// Derives a service's uses from its tasks, when the rules or its label have changed.
     mutating func findUses(of service: Service, _ stamp: Stamp) {
         guard rulesVersion >= .volumes else { return findHomes(of: service, stamp) }
+        followDefault(for: service, stamp)
         notePins(of: service, stamp)
         if VolumePolicy(service.spec.annotations.labels) == .anywhere {
             for (_, use) in volumes.slots(of: service.name).flatMap(\.value) { forget(use, stamp) }

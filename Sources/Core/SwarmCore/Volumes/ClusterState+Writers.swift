@@ -25,11 +25,25 @@ extension ClusterState {
             let isRenamed = user.mayBeRenamed(other)
             // Unordered: each node gets one entry.
             for node in theirs.written.subtracting(own.known)
-            where found[node] == nil && (isRenamed || isPinned(mount, on: node)) {
+            where found[node] == nil && (isRenamed || hasOneWriter(mount, on: node, user, other)) {
                 found[node] = other
             }
         }
         return found
+    }
+
+    /// Whether a pin keeps two services with the same program from writing side by side.
+    ///
+    /// The default's does not if one stack file has put them there, as an app and its worker.
+    private func hasOneWriter(
+        _ mount: DataMount,
+        on node: NodeID,
+        _ first: VolumeUser,
+        _ second: VolumeUser
+    ) -> Bool {
+        let stack = first.service.value.spec.annotations.stack
+        return stack != "" && stack == second.service.value.spec.annotations.stack
+            ? isPinnedByLabel(mount, on: node) : isPinned(mount, on: node)
     }
 
     /// The nodes on which a service has run on a volume, and those on which it writes or will again.
@@ -99,7 +113,7 @@ extension ClusterState {
     package func otherWriters(beside task: SwarmTask) -> [(volume: String, service: String)] {
         guard let user = volumeUser(of: task), let node = task.node else { return [] }
         return user.mounts(inSlot: task.slot).filter {
-            $0.isWritten && $0.name.isVolumeName && isPinned($0, on: node)
+            $0.isWritten && $0.name.isVolumeName && isPinnedByLabel($0, on: node)
         }
         .flatMap { mount in
             let slots = volumes.uses(of: mount.name, on: node, limit: 1).filter {

@@ -223,7 +223,11 @@ extension DataPlacer {
             }
         }
         // A changed mount stays beside the slot's earlier volumes, unless another service needs it elsewhere.
-        wishes += [filled.map(\.node), group.nodes, uses.map { $0.awayOn ?? $0.node }]
+        wishes += [
+            filled.map(\.node), group.nodes,
+            request.containerNode.map { [nodes.loads[$0].node.id] } ?? [],
+            uses.filter { !$0.name.isPath || $0.data != 0 }.map { $0.awayOn ?? $0.node },
+        ]
         if request.user.isSingle { wishes += [firstHome(of: request.user), unused.map(\.node)] }
         wishes.removeAll(where: \.isEmpty)
         if wishes.isEmpty, barred.isEmpty, judges.isEmpty { return .anyNode }
@@ -241,8 +245,10 @@ extension DataPlacer {
             return fitting.first.flatMap { barred[$0] } ?? .anyNode
         }
         let id = nodes.loads[node].node.id
-        let isPinned = needs.contains(where: \.mount.isPinned)
-        if let record = filled.first(where: { isPinned || !$0.pins.isEmpty }),
+        let isPinned = needs.contains { $0.mount.isPinned && !$0.mount.isDefaultFolder }
+        if let record = filled.first(where: {
+            isPinned || (request.user.failsOver ? $0.hasLabelPin : !$0.pins.isEmpty)
+        }),
             !filled.contains(where: { $0.node == id })
         {
             return Self.waiting(

@@ -7,13 +7,20 @@ struct DataPlacer {
     let counts: TaskCounts
 
     /// How long a task waits for a node that is up but takes no tasks, as while its engine restarts.
-    private static let enginePatience = Duration.seconds(60)
+    static let enginePatience = Duration.seconds(60)
+
+    private static let failoverAdvice =
+        "; to let it start elsewhere without that data, give its service the label \(ServiceLabel.volumes)=failover"
 
     enum Verdict {
         case place(Int)
         case wait(Reason.Code, String)
         case nextTurn
         case anyNode
+
+        var isWaiting: Bool { if case .wait = self { true } else { false } }
+        /// Whether it leaves the choice to other rules.
+        var isOpen: Bool { if case .anyNode = self { true } else { false } }
     }
 
     /// What the waiting tasks of one spec have in common.
@@ -22,6 +29,8 @@ struct DataPlacer {
         let filter: NodeFilter
         var overviews: [String: VolumeOverview] = [:]
         var twins: [String: [NodeID: VolumeUser]] = [:]
+        /// The node with the container of the task that is being placed.
+        var containerNode: Int?
     }
 
     /// One mount of a waiting task.
@@ -33,8 +42,13 @@ struct DataPlacer {
     }
 
     func fits(_ task: Shared<SwarmTask>, on node: Int, _ request: borrowing VolumeRequest) -> Bool {
-        request.filter.refusal(of: nodes, at: node) == nil
-            && !task.value.template.value.isFull(counts[node])
+        // A paused node takes no new tasks, but keeps its containers.
+        let keeps = node == request.containerNode && nodes.loads[node].node.value.isOnlyPaused
+        let refusal =
+            keeps
+            ? request.filter.refusal(of: nodes, at: node, fixed: nil)
+            : request.filter.refusal(of: nodes, at: node)
+        return refusal == nil && !task.value.template.value.isFull(counts[node])
     }
 
     /// The node with the fewest tasks among those that fit.
@@ -236,7 +250,7 @@ struct DataPlacer {
         _ turn: inout Turn
     ) -> Verdict {
         if user.isMissing(twin), !user.hasVariables(of: twin),
-            !turn.state.isPinned(mount, on: record.node),
+            !turn.state.isPinnedByLabel(mount, on: record.node),
             let deploy = turn.lastDeploy(of: user.service.value.spec.annotations.stack),
             deploy.start == user.service.value.history?.firstDeploy,
             case let end = deploy.start.endOfDeploy(after: deploy.last), turn.time < end
@@ -269,13 +283,21 @@ struct DataPlacer {
     ) -> Verdict? {
         func waiting(_ why: String, isGone: Bool) -> Verdict {
             let name = turn.state.name(of: task.value.serviceSlot)
+            let choice = "'waggle volume move --no-copy \(name) NODE'"
             let advice =
                 isGone
-                ? "if it is gone for good, run 'waggle volume move --no-copy \(name) NODE'"
-                : "to move the data, run 'waggle volume move \(name) NODE'"
+                ? "if it is gone for good, run \(choice)"
+                : needs.allSatisfy(\.mount.name.isPath)
+                    ? "to move the data, copy it yourself and run \(choice)"
+                    : "to move the data, run 'waggle volume move \(name) NODE'"
+            let canFailOver =
+                mustWait
+                && !needs.contains {
+                    $0.use?.isHeld == true || turn.state.isPinnedByLabel($0.mount, on: id)
+                }
             return Self.waiting(
                 for: needs.map { turn.state.record(of: $0.mount.name, on: id) },
-                "\(why); \(advice)"
+                "\(why); \(advice)\(canFailOver ? Self.failoverAdvice : "")"
             )
         }
         guard let node = nodes.place(of: id) else {

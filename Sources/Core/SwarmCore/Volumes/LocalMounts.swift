@@ -21,12 +21,19 @@ package enum VolumePolicy: Hashable, Sendable {
     var pins: Bool { self == .pinned || self == .shared }
 }
 
+extension Labels {
+    /// Whether a service with these labels does without the pins of the swarm's default.
+    var failsOver: Bool { self[ServiceLabel.volumes] == "failover" }
+}
+
 /// The mounts of a spec whose data is on one node.
 package struct LocalMounts: Equatable, Sendable {
     /// With other types, such as `nfs` and `tmpfs`, the driver `local` keeps no data on the node.
     private static let localTypes = ["", "none", "bind", "ext4", "xfs", "btrfs", "zfs"]
 
     package let policy: VolumePolicy
+    /// Whether the label keeps the swarm's default from pinning anything.
+    let failsOver: Bool
     /// The sources that give a task a home, as the spec has them.
     package private(set) var kept: [String] = []
     /// All local volumes, also those that are only read.
@@ -34,6 +41,9 @@ package struct LocalMounts: Equatable, Sendable {
     private(set) var hasTemplates = false
     /// The local volumes, and the bind mounts of a pinned service.
     private(set) var all: [DataMount] = []
+    /// The written bind mounts that only the swarm's default can pin.
+    private(set) var folders: [DataMount] = []
+    private var folderNames: Set<String> = []
     /// The place of each source in `all`.
     private var places: [String: Int] = [:]
     /// The places of those with templates.
@@ -47,6 +57,7 @@ package struct LocalMounts: Equatable, Sendable {
     /// `labels`: the service's current ones.
     package init(_ spec: TaskSpec, _ labels: Labels) {
         policy = VolumePolicy(labels)
+        failsOver = labels.failsOver
         var keptNames: Set<String> = []
         for mount in spec.container?.mounts ?? [] where mount.source != "" {
             let driver = mount.volume?.driver
@@ -67,6 +78,11 @@ package struct LocalMounts: Equatable, Sendable {
                 ? isVolume || mount.kind == .bind
                 : policy != .anywhere && isVolume && !mount.isReadOnly
             if isKept, keptNames.insert(mount.source).inserted { kept.append(mount.source) }
+            if policy == .preferred, mount.kind == .bind, !mount.isReadOnly, mount.source.isPath,
+                MountedFolders.holdsData(mount.source), folderNames.insert(mount.source).inserted
+            {
+                folders.append(DataMount(folder: mount.source))
+            }
             let isPinned = policy.pins
             guard policy != .anywhere, isVolume || isPinned && mount.kind == .bind else { continue }
             if let known = places[mount.source] {
@@ -77,6 +93,7 @@ package struct LocalMounts: Equatable, Sendable {
                 all.append(
                     DataMount(name: mount.source, isWritten: !mount.isReadOnly, isPinned: isPinned)
                 )
+                all[all.count - 1].isFolder = !isVolume || driver?.options["device"] != nil
             }
         }
     }
@@ -86,6 +103,12 @@ package struct LocalMounts: Equatable, Sendable {
     /// The mounts that may have this name for some task, in their order.
     func candidates(for name: String) -> [DataMount] {
         (templates + (places[name].map { [$0] } ?? [])).sorted().map { all[$0] }
+    }
+
+    /// The same for `folders`.
+    func folders(for name: String) -> [DataMount] {
+        if folderNames.contains(name) { return [DataMount(folder: name)] }
+        return hasTemplates && name.isPath ? folders.filter { $0.name.contains("{") } : []
     }
 
     /// The work of expanding the names of a spec's volumes for one task.
@@ -106,7 +129,9 @@ package struct LocalMounts: Equatable, Sendable {
     func expanded(_ mounts: [DataMount], for task: SwarmTask) -> [DataMount] {
         guard hasTemplates else { return mounts }
         return zip(mounts, names(mounts.map(\.name), for: task)).map {
-            DataMount(name: $1, isWritten: $0.isWritten, isPinned: $0.isPinned)
+            var mount = $0
+            mount.name = $1
+            return mount
         }
     }
 

@@ -7,7 +7,8 @@ extension Scheduler {
         for group in services[number].groups {
             guard let template = group.tasks.first?.task.value.template else { continue }
             let user = VolumeUser(service, template, in: turn.state)
-            if user.sources.isEmpty, slots.isEmpty { continue }
+            let hasData = !user.sources.isEmpty || !slots.isEmpty
+            guard hasData || group.hasOrigins else { continue }
             var request = DataPlacer.VolumeRequest(
                 user: user,
 
@@ -20,12 +21,15 @@ extension Scheduler {
                 if turn.isFull || room == 0 { break }
                 let task = waiting.task
                 if turn.needsNoNode(task.id) { continue }
-                let verdict = DataPlacer(nodes: nodes, counts: services[number].tasks).verdict(
-                    for: task,
-                    slots[task.value.slot] ?? SortedMap(),
-                    &request,
-                    &turn
-                )
+                let placer = DataPlacer(nodes: nodes, counts: services[number].tasks)
+                let uses = slots[task.value.slot] ?? SortedMap()
+                var verdict = placer.verdictAtContainer(for: task, uses, &request, &turn)
+                if hasData, !verdict.isWaiting,
+                    case let atData = placer.verdict(for: task, uses, &request, &turn),
+                    !atData.isOpen
+                {
+                    verdict = atData
+                }
                 switch verdict {
                 case .anyNode:
                     if task.value.slot > 0 { room -= 1 }

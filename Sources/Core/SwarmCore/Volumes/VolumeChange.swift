@@ -67,11 +67,7 @@ extension ClusterState {
         case .begin: try beginMove(change, stamp)
         case .renew, .install, .finish, .cancel: try continueMove(change, stamp)
         case .pinByDefault, .failOverByDefault:
-            volumes.common.isPinnedByDefault = change.step == .pinByDefault
-            if change.step == .failOverByDefault {
-                endPins(in: volumes.allRecords, stamp, where: \.isByDefault)
-            }
-            for service in allServices { findUses(of: service, stamp) }
+            setDefault(isPinned: change.step == .pinByDefault, stamp)
         case .report:
             guard nodes[change.node] != nil else { throw .missing("node", change.node) }
             for report in change.reports { take(report, from: change.node, stamp) }
@@ -82,6 +78,13 @@ extension ClusterState {
         }
         // The leader looks at waiting tasks only after a change.
         announce(VolumeEvent(kind: .changed, name: ""), stamp)
+    }
+
+    /// Decides whether tasks without a label wait for their data.
+    mutating func setDefault(isPinned: Bool, _ stamp: Stamp) {
+        volumes.common.isPinnedByDefault = isPinned
+        if !isPinned { endPins(in: volumes.allRecords, stamp, where: \.isByDefault) }
+        for service in allServices { findUses(of: service, stamp) }
     }
 
     /// The state after a change, without the log.

@@ -42,9 +42,16 @@ package struct VolumeSighting: Hashable, Sendable, Codable {
     /// False if the daemon has no access to the engine's directory.
     package var canMark = true
     package var mark: VolumeMark?
+    /// Set if it is a path, and `isLocal` says whether that is on the node's own disk.
+    package var isFolder: Bool?
 
     /// A local volume with contents and without a mark.
     package init(_ name: String) { self.name = name }
+
+    /// The path of a bind mount.
+    package init(folder: String, isLocal: Bool) {
+        (name, self.isLocal, canMark, isFolder) = (folder, isLocal, false, true)
+    }
 }
 
 /// What managers expect of a volume on one node, which compares that with its disk.

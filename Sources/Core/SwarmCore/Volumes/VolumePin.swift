@@ -15,15 +15,28 @@ package struct VolumePin: Hashable, Sendable {
 extension ClusterState {
     /// Whether the data on a node is pinned, or this mount would pin it.
     package func isPinned(_ mount: DataMount, on node: NodeID) -> Bool {
+        if mount.isDefaultFolder { return mayBeOnOwnDisk(mount.name, of: node) }
+        if mount.swarmDefault == .waived { return isPinnedByLabel(mount, on: node) }
+        if mount.swarmDefault == .pins, mount.isFolder {
+            return volumes[mount.name, node]?.mark.kind != .remote
+        }
         if mount.isPinned || !mount.name.isVolumeName { return mount.isPinned }
         guard rulesVersion >= .pins else { return isPinnedByUsers(mount.name, on: node) }
         return volumes[mount.name, node]?.pins.isEmpty == false
     }
 
+    /// The same without the swarm's default, which earlier rules did not tell from a label.
+    func isPinnedByLabel(_ mount: DataMount, on node: NodeID) -> Bool {
+        guard rulesVersion >= .keptData else { return isPinned(mount, on: node) }
+        return mount.isPinned && mount.swarmDefault != .pins
+            || mount.name.isVolumeName && volumes[mount.name, node]?.hasLabelPin == true
+    }
+
     /// Stores the pin of a mount in the record of its data.
     mutating func pin(_ mount: DataMount, of user: VolumeUser, on node: NodeID, _ stamp: Stamp) {
         let pin = VolumePin(by: user.name, isByDefault: !user.policy.pins)
-        guard rulesVersion >= .pins, mount.isPinned, var record = volumes[mount.name, node],
+        guard rulesVersion >= .pins, mount.isPinned, !mount.isDefaultFolder,
+            var record = volumes[mount.name, node],
             record.mark.kind != .remote, !record.pins.contains(pin)
         else { return }
         // A renamed service takes over its pin.
@@ -32,7 +45,7 @@ extension ClusterState {
                 $0.isByDefault == pin.isByDefault && findService(named: $0.service) == nil
             }
         }
-        record.add([pin])
+        record.add([pin], rulesVersion)
         write(record, stamp)
     }
 
@@ -44,7 +57,8 @@ extension ClusterState {
         else { return }
         if !user.policy.pins {
             endPins(in: records(of: service.name), stamp) {
-                $0.service == service.name && (!$0.isByDefault || user.policy == .anywhere)
+                $0.service == service.name
+                    && (!$0.isByDefault || user.policy == .anywhere || user.failsOver)
             }
         }
         for (slot, uses) in volumes.slots(of: service.name) {
@@ -105,7 +119,7 @@ extension ClusterState {
                     .failedPrecondition,
                     user.policy.pins
                         ? "\(user.name) pins \(record.name); remove its label \(ServiceLabel.volumes)"
-                        : "the default pins \(record.name), since \(user.name) has one task; run 'waggle volume default failover', or give \(user.name) the label \(ServiceLabel.volumes)=anywhere"
+                        : "the default pins \(record.name), since \(user.name) writes to it; give \(user.name) the label \(ServiceLabel.volumes)=failover, or run 'waggle volume default failover'"
                 )
             }
         }
@@ -114,8 +128,10 @@ extension ClusterState {
 }
 
 extension VolumeRecord {
-    mutating func add(_ new: [VolumePin]) {
+    var hasLabelPin: Bool { pins.contains { !$0.isByDefault } }
+
+    mutating func add(_ new: [VolumePin], _ rules: RulesVersion) {
         pins += new.filter { !pins.contains($0) }
-        wasPinned = wasPinned || !pins.isEmpty
+        wasPinned = wasPinned || (rules < .keptData ? !pins.isEmpty : hasLabelPin)
     }
 }

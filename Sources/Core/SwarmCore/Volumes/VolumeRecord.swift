@@ -1,19 +1,34 @@
 /// The record of one volume's data on one node.
 package struct VolumeRecord: Hashable, Sendable {
-    /// The volume's name, or the path of a pinned bind mount.
+    /// What a node has said about the path of a bind mount or of a volume; snapshots store the numbers.
+    package enum Disk: UInt8, Hashable, Sendable {
+        /// Nothing, or that the path is on a shared file system; the mark is `remote` then.
+        case unknown = 0
+        /// It is on the node's own disk.
+        case own = 1
+        /// It was, and now a shared file system hides what tasks have written there.
+        case covered = 2
+    }
+
+    /// What its node has last reported of its files.
+    private struct Seen: Hashable, Sendable {
+        var isEmpty = false
+        var disk = Disk.unknown
+    }
+
+    /// The volume's name, or the path of a bind mount.
     package var name: String
     package var node: NodeID
     /// For users, also after the node has left the swarm.
     package var hostname = ""
     package var mark = VolumeMark()
     package var stage = VolumeClaim.Stage.planned
-    /// Whether it had no files when its node last reported it.
-    package var isEmpty = false
+    private var seen = Seen()
     /// Whether its node has reported that the volume with this mark is gone.
     package var isMissing = false
     /// Whether a task has created it again since, which the operator has not accepted yet.
     package var wasLost = false
-    /// Whether a pinned service has used it, which may have been removed since.
+    /// Whether a service with the label has pinned it, which may have been removed since.
     package var wasPinned = false
     /// Whether a move has brought it here, and no task has started on it yet.
     package var isMoved = false
@@ -28,6 +43,18 @@ package struct VolumeRecord: Hashable, Sendable {
 
     /// A record of a volume that may not exist yet.
     package init(_ name: String, on node: NodeID) { (self.name, self.node) = (name, node) }
+
+    /// Whether it had no files when its node last reported it.
+    package var isEmpty: Bool {
+        get { seen.isEmpty }
+        set { seen.isEmpty = newValue }
+    }
+
+    /// Where its path leads.
+    package var disk: Disk {
+        get { seen.disk }
+        set { seen.disk = newValue }
+    }
 
     /// What its node has to find on its disk.
     package var claim: VolumeClaim { VolumeClaim(name, mark, stage) }

@@ -13,6 +13,8 @@ package struct VolumeSurveyor: Engine, Sendable {
         package var sources: [String] = []
         /// Its records; it writes the marks that are missing.
         package var claims: [VolumeClaim] = []
+        /// The bind mounts that may be on its own disk; with a list, it judges volumes' paths too.
+        package var folders: [String]?
 
         /// The volumes that it has to report.
         package var names: VolumeNames {
@@ -59,6 +61,9 @@ package struct VolumeSurveyor: Engine, Sendable {
         var namesake = Timestamp.zero
         /// Its tasks with volumes that do not start.
         var waiting: [TaskID] = []
+        var folders: [String] = []
+        /// The tasks that write to these, and whether they have started, which may mount something.
+        var writers: [TaskID: Bool] = [:]
     }
 
     private struct Reporter {
@@ -117,7 +122,11 @@ package struct VolumeSurveyor: Engine, Sendable {
                 due = min(due ?? reporter.due, reporter.due)
                 continue
             }
-            let survey = Survey(sources: reporter.occasion.sources, claims: reporter.claims)
+            let survey = Survey(
+                sources: reporter.occasion.sources,
+                claims: reporter.claims,
+                folders: state.rulesVersion < .keptData ? nil : reporter.occasion.folders
+            )
             reporters[id]?.open = survey
             reporters[id]?.asked = reporter.occasion
             outputs.append(.ask(id, survey))
@@ -134,12 +143,11 @@ package struct VolumeSurveyor: Engine, Sendable {
 
     private mutating func take(_ new: ClusterState) {
         state = new
-        let records = Dictionary(
-            grouping: new.volumes.allRecords.filter(\.name.isVolumeName),
-            by: \.node
-        )
+        let all = new.volumes.allRecords
+        let records = Dictionary(grouping: all.filter(\.name.isVolumeName), by: \.node)
+        let folders = Dictionary(grouping: all.flatMap(new.defaultUses), by: \.node)
         var (common, waiting) = (Occasion(sources: new.volumeSources), [NodeID: [TaskID]]())
-        if common.sources.isEmpty, records.isEmpty, reporters.isEmpty { return }
+        if common.sources.isEmpty, records.isEmpty, folders.isEmpty, reporters.isEmpty { return }
         for (id, service) in new.services where service.value.template.value.hasMounts {
             for task in new.sharedTasks(of: id)
             where task.value.observed < .running && task.value.status.error != ""
@@ -159,7 +167,9 @@ package struct VolumeSurveyor: Engine, Sendable {
             .mapValues { $0.map { ($0.value.meta.createdAt, $0.value.id) }.sorted(by: >).prefix(2) }
         var kept = reporters.filter { $0.value.open != nil }
         for (id, node) in new.nodes
-        where node.value.reportsVolumes && (records[id] != nil || !common.sources.isEmpty) {
+        where node.value.reportsVolumes
+            && (records[id] != nil || folders[id] != nil || !common.sources.isEmpty)
+        {
             var reporter = reporters[id] ?? Reporter()
             // A move writes the marks of its volumes itself.
             reporter.claims = (records[id] ?? []).filter {
@@ -171,6 +181,10 @@ package struct VolumeSurveyor: Engine, Sendable {
                     && ($0.stage != .planned || $0.mark.generation > 0)
             }
             reporter.occasion.waiting = waiting[id] ?? []
+            reporter.occasion.folders = Set(folders[id]?.map(\.name) ?? []).sorted()
+            for use in folders[id] ?? [] {
+                reporter.occasion.writers[use.task] = new.find(use.task)?.value.observed.hasStarted
+            }
             if let joinedAt = namesakes[node.value.hostname]?.first(where: { $1 != id })?.0,
                 records[id]?.contains(where: { $0.aliveAfter < joinedAt }) == true
             {
@@ -187,10 +201,11 @@ package struct VolumeSurveyor: Engine, Sendable {
             volumes.map { $0.count <= Self.volumesMax && $0.allSatisfy(\.isValid) } ?? false
         reporters[node]?.isSilent = !isValid
         guard let volumes, isValid else { return finish(node, isComplete: true, at: now) }
-        let names = survey.names
-        let found = Dictionary(volumes.filter { names.contains($0.name) }.map { ($0.name, $0) }) {
-            $1
+        let (names, folders) = (survey.names, Set(survey.folders ?? []))
+        let wanted = volumes.filter {
+            $0.name.isPath ? folders.contains($0.name) : names.contains($0.name)
         }
+        let found = Dictionary(wanted.map { ($0.name, $0) }) { $1 }
         let asked = Dictionary(survey.claims.map { ($0.name, $0) }) { $1 }
         var (change, trial) = (VolumeChange(.report, node: node), state)
         reporters[node]?.isDeferred = false
@@ -261,7 +276,8 @@ package struct VolumeSurveyor: Engine, Sendable {
 extension VolumeSighting {
     /// Whether a node of this version can have sent it.
     package var isValid: Bool {
-        (1...255).contains(name.utf8.count) && name.isVolumeName
+        if name.isPath { return isFolder == true && mark == nil }
+        return (1...255).contains(name.utf8.count) && name.isVolumeName
             && name.utf8.allSatisfy { $0 > 32 && $0 < 127 }
             && mark.map {
                 canMark && $0.data != 0 && $0.kind != .remote

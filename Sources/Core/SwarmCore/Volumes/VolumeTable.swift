@@ -2,7 +2,7 @@
 package struct VolumeTable: Equatable, Sendable {
     /// What concerns no single record.
     package struct Common: Hashable, Sendable {
-        /// Set by `waggle volume default`.
+        /// Set when the rules reach `keptData`, and by `waggle volume default`.
         package var isPinnedByDefault = false
         package var moves: [VolumeMove] = []
         /// The live nodes were asked for the volumes of all tasks that were created up to this time.

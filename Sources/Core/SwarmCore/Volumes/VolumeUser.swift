@@ -1,13 +1,35 @@
 /// A mount whose data is on one node.
 package struct DataMount: Hashable, Sendable {
+    /// What the swarm's default means for a mount.
+    enum Default: Hashable, Sendable {
+        /// It does not pin this mount, but may have pinned the volume for another service.
+        case unused
+        /// It alone pins this mount.
+        case pins
+        /// The service's label says that no such pin holds it.
+        case waived
+    }
+
     /// The volume's name, or the path of a bind mount.
     package var name: String
     package var isWritten: Bool
     /// Whether this service pins it; another one may too.
     package var isPinned: Bool
+    /// Whether the spec names a path, which may lie on a file system that nodes share.
+    var isFolder = false
+    var swarmDefault = Default.unused
 
     /// Whether its volume gets a record even if no other task has written to it.
     var isOwner: Bool { isWritten || isPinned }
+}
+
+extension DataMount {
+    init(folder: String) {
+        self.init(name: folder, isWritten: true, isPinned: false, isFolder: true)
+    }
+
+    /// Whether it is a bind mount that no label pins.
+    var isDefaultFolder: Bool { swarmDefault == .pins && name.isPath }
 }
 
 /// A service as a user of local volumes.
@@ -18,6 +40,9 @@ package struct VolumeUser: Sendable {
     private let local: LocalMounts
     /// Whether the swarm's default pins what it writes.
     private let pinsByDefault: Bool
+    private let swarmDefault: DataMount.Default
+    /// Whether it pins its bind mounts too; a project's stay on one node by a constraint.
+    private let pinsFolders: Bool
 
     /// Reads the mounts of the service's current spec, or those of an earlier `template`.
     package init(
@@ -38,22 +63,34 @@ package struct VolumeUser: Sendable {
         case .replicated(let count), .replicatedJob(_, let count): isSingle = count <= 1
         default: isSingle = false
         }
-        pinsByDefault = isSingle && state.volumes.common.isPinnedByDefault
+        let (spec, isOn) = (service.value.spec, state.volumes.common.isPinnedByDefault)
+        guard state.rulesVersion >= .keptData else {
+            (pinsByDefault, swarmDefault, pinsFolders) = (isSingle && isOn, .unused, false)
+            return
+        }
+        pinsByDefault =
+            isOn && spec.mode?.isByNode != true && local.policy == .preferred && !local.failsOver
+        swarmDefault = local.failsOver ? .waived : pinsByDefault ? .pins : .unused
+        pinsFolders = pinsByDefault && !local.folders.isEmpty && !spec.annotations.isProject
     }
 
     /// The mounts as the spec has them, with templates.
-    var sources: [DataMount] { withDefault(local.all) }
+    var sources: [DataMount] { withDefault(pinsFolders ? local.all + local.folders : local.all) }
 
     private func withDefault(_ mounts: [DataMount]) -> [DataMount] {
-        guard pinsByDefault else { return mounts }
+        guard pinsByDefault || swarmDefault == .waived else { return mounts }
         return mounts.map {
-            DataMount(name: $0.name, isWritten: $0.isWritten, isPinned: $0.isOwner)
+            var mount = $0
+            if pinsByDefault { mount.isPinned = mount.isOwner }
+            if mount.isPinned || swarmDefault == .waived { mount.swarmDefault = swarmDefault }
+            return mount
         }
     }
 
     var name: String { service.value.name }
     /// By its label.
     package var policy: VolumePolicy { local.policy }
+    var failsOver: Bool { swarmDefault == .waived }
     var isJob: Bool { service.value.spec.mode?.isJob == true }
     var isGlobal: Bool { service.value.spec.mode?.isByNode == true }
 
@@ -68,7 +105,8 @@ package struct VolumeUser: Sendable {
 
     /// The mount of one slot's tasks that has this name.
     package func mount(_ name: String, inSlot slot: UInt64) -> DataMount? {
-        expanded(withDefault(local.candidates(for: name)), inSlot: slot).first { $0.name == name }
+        let some = local.candidates(for: name) + (pinsFolders ? local.folders(for: name) : [])
+        return expanded(withDefault(some), inSlot: slot).first { $0.name == name }
     }
 
     private func expanded(_ sources: [DataMount], inSlot slot: UInt64) -> [DataMount] {

@@ -25,6 +25,8 @@ package struct LocalVolume: Sendable {
     /// Whether its files are in the engine's own directory.
     package let isPlain: Bool
     private let isLocal: Bool
+    /// The path that a volume with `o=bind` shows.
+    let device: String?
     /// The directory with `_data`, as this process reaches it; empty for other drivers.
     let folder: String
 
@@ -41,6 +43,10 @@ package struct LocalVolume: Sendable {
             driver: json["Driver"]?.stringValue ?? "",
             type: json["Options"]?["type"]?.stringValue ?? ""
         )
+        let options = json["Options"]?["o"]?.stringValue?.split(separator: ",") ?? []
+        device =
+            isLocal && options.contains { $0 == "bind" || $0 == "rbind" }
+            ? json["Options"]?["device"]?.stringValue : nil
         let point = json["Mountpoint"]?.stringValue ?? ""
         folder =
             isLocal && point.hasSuffix("/_data")

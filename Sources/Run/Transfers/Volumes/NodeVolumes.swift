@@ -10,6 +10,8 @@ package final class NodeVolumes: Sendable {
     /// The volumes whose contents a move is replacing; the lock also covers each change of a mark.
     private let locked = Mutex<Set<String>>([])
 
+    private let disk = OwnDisk()
+
     /// Begins without a move.
     package init() {}
 
@@ -46,9 +48,21 @@ package final class NodeVolumes: Sendable {
         let survey: VolumeSurveyor.Survey = try await call.readMessage()
         let (names, claims) = (survey.names, Dictionary(survey.claims.map { ($0.name, $0) }) { $1 })
         let volumes = try await engine.volumes().filter { names.contains($0.name) }
-        let found = try await onThread {
+        var found = try await onThread {
             // A mark that cannot be written now is asked for again.
             try volumes.map { try (try? self.look(at: $0, for: claims[$0.name])) ?? $0.sighting() }
+        }
+        if let folders = survey.folders {
+            let isOwn = await disk.judge(folders + volumes.compactMap(\.device), engine.settings)
+            for (place, volume) in volumes.enumerated() {
+                guard let device = volume.device else { continue }
+                // Without an answer, the earlier one stands.
+                found[place].isLocal = isOwn[device] ?? (claims[volume.name]?.mark.kind != .remote)
+                if isOwn[device] != nil { found[place].isFolder = true }
+            }
+            found += folders.compactMap { path in
+                isOwn[path].map { VolumeSighting(folder: path, isLocal: $0) }
+            }
         }
         try await call.writeMessage(found.filter(\.isValid))
     }

@@ -33,6 +33,9 @@ extension VolumeSighting: WireMessage {
         coder.flag(3, &isEmpty)
         coder.flag(4, &canMark)
         coder.message(5, &mark)
+        var flag = isFolder == true
+        coder.flag(6, &flag)
+        isFolder = flag ? true : nil
     }
 }
 
@@ -67,6 +70,7 @@ extension VolumeRecord: WireMessage {
         coder.text(15, &projects.user)
         coder.text(16, &projects.owner)
         coder.texts(17, &projects.external)
+        coder.kind(18, &disk)
     }
 }
 
@@ -92,6 +96,7 @@ extension ServiceHistory: WireMessage {
         coder.flag(7, &isStopped)
         coder.time(8, &resumedAt)
         coder.texts(9, &skipped)
+        coder.flag(10, &isProven)
     }
 }
 

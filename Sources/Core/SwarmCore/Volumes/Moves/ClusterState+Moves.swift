@@ -164,8 +164,8 @@ extension ClusterState {
             var lacks = lacks(of: move.target, for: slot)
             let isNamed = move.takeOver?.services.contains(slot.service) ?? (slot == move.slot)
             if !isNamed,
-                let bind = volumeUser(named: slot.service)?.sources.first(where: {
-                    $0.isWritten && $0.name.first == "/"
+                let bind = volumeUser(named: slot.service)?.mounts(inSlot: slot.slot).first(where: {
+                    $0.isWritten && $0.name.first == "/" && isPinned($0, on: move.source)
                 })
             {
                 lacks.append("it is pinned to the bind mount \(bind.name)")
@@ -286,6 +286,10 @@ extension ClusterState {
     private mutating func moveBindMounts(of move: VolumeMove, _ stamp: Stamp) {
         for use in slots(of: move).flatMap(currentUses)
         where use.name.first == "/" && move.takeOver?.services.contains(use.slot.service) != true {
+            if let mount = active(use)?.mount, mount.isDefaultFolder, !isPinned(mount, on: use.node)
+            {
+                continue
+            }
             settle(use, on: move.target, leaving: .earlier, id: move.id, stamp)
         }
     }

@@ -355,7 +355,7 @@ package struct Mover: Engine, Sendable {
             generation: move.generation,
             tasks: [move.source, move.target].flatMap {
                 state.liveTasks(mounting: move.names, on: $0)
-            }.map { "\($0.id)" },
+            }.map { "\($0.containerTask)" },
             isStopped: isStopped,
             bindSources: mounts(in: state).filter {
                 $0.kind == .bind && $0.bind?.makesSource != true

@@ -10,6 +10,7 @@ contents() {
 }
 runs_only_on() { prints db.1 on "$1" ps && not prints db.1 on $((3 - $1)) ps && inside true; }
 
+check "tasks fail over, until the default is set again" volume default failover
 check "a wrong label is refused" refuses 'for example waggle.volumes=pinned' \
     docker service create -d --no-resolve-image -l waggle.volumes=yes box:1
 check "node2 is paused" docker node update --availability pause node2
@@ -119,11 +120,13 @@ eventually "its task waits" prints 'waggle volume accept db.1' docker service ps
 check "the operator accepts that" volume accept db.1
 eventually "it starts afresh" runs_only_on 1
 
-check "the default's pin stays while the service has one task" refuses 'volume default failover' volume unpin db
+check "the default's pin stays while the service writes" refuses 'volume default failover' volume unpin db
 check "the service is scaled" docker service scale -d db=2
 check "its first volume stays pinned" prints '^db.1 .*pinned' volume ls
-check "a command ends the pin" prints 'data is no longer pinned' volume unpin db.1
-check "it is gone" not prints '^db.1 .*pinned' volume ls
+check "the service is removed" docker service rm db
+eventually "it is gone" not prints db docker service ls
+check "a command ends the pin" prints 'data is no longer pinned' volume unpin db
+check "it has ended" not prints '^db.1 .*pinned' volume ls
 check "an unknown service is refused" refuses 'no task' volume unpin nosuch
 
 cat > "$work/apart.yml" << END
