@@ -133,6 +133,7 @@ package final class Agent: Sendable {
         defer { describing.cancel() }
         while let event = try await events.next() {
             if case .health(let id) = event { await host.followHealth(of: id, engine) }
+            if case .other = event { await host.followProjects(engine) }
             guard let input = try await input(event, engine) else { continue }
             if case .seen(let container, nil) = input {
                 steps.forget(container.id)
@@ -195,7 +196,8 @@ package final class Agent: Sendable {
         case .task(let container, .appeared): .appeared(container)
         case .task(let container, .exited(let code, let cause)):
             .seen(container, .exited(code: code, cause: cause))
-        case .task(let container, .signalled): .stopping(container.task, .stopped)
+        case .task(let container, .signalled(let signal)):
+            await engine.stops(container.id, by: signal) ? .stopping(container.task, .stopped) : nil
         case .task(let container, .removed): .seen(container, nil)
         case .task(let container, .unclear):
             .seen(container, try await engine.inspect(container.id)?.state)

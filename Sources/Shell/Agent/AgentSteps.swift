@@ -81,6 +81,8 @@ final class AgentSteps: Sendable {
         )
         state.withLock { state in
             state.steps[id] = nil
+            // Its checks have ended with its last run.
+            if case .reuse(let container) = step { state.health.forget(container) }
             if !state.isFinished { state.health.follow(end, engine) }
         }
         post(.ended(id, end))

@@ -91,8 +91,8 @@ struct ContainerBody {
         labels[ContainerLabel.service] = task.service.map { "\($0)" } ?? ""
         labels[ContainerLabel.serviceName] = task.template.value.serviceAnnotations.name
         labels[ContainerLabel.isTask] = ""
-        labels[ContainerLabel.task] = "\(task.id)"
-        labels[ContainerLabel.taskName] = task.displayName
+        labels[ContainerLabel.task] = "\(task.containerTask)"
+        labels[ContainerLabel.taskName] = task.engineName
         return Self.object(labels)
     }
 

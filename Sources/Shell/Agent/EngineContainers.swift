@@ -1,7 +1,7 @@
 import Base
 import HTTPClient
 package import JSONWire
-import SwarmCore
+package import SwarmCore
 
 /// Containers and images in the terms of a node's tasks.
 extension EngineClient {
@@ -22,6 +22,12 @@ extension EngineClient {
         {
             sight.pause = String(mode.trimmingPrefix("container:"))
         }
+        sight.lastStart = container["State"]?["StartedAt"]?.stringValue ?? ""
+        // Both engines give such a volume 64 hexadecimal digits for a name.
+        sight.hasOwnVolumes = (container["Mounts"]?.arrayValue ?? []).contains { mount in
+            mount["Name"]?.stringValue.map { $0.utf8.count == 64 && $0.allSatisfy(\.isHexDigit) }
+                == true
+        }
         return sight
     }
 
@@ -34,7 +40,10 @@ extension EngineClient {
         case "running", "paused", "restarting", "stopping":
             let pid = state["Pid"]?.intValue.flatMap { Int32(exactly: $0) } ?? 0
             exposedPorts.note(container, id: id)
-            let shown = Self.health(state["Health"])
+            var shown = Self.health(state["Health"])
+            if isPodman, shown == .healthy, Self.keepsFailing(container) {
+                shown = .unhealthy(output: Self.lastOutput(of: state["Health"]))
+            }
             // After a pause, dockerd shows `unhealthy` until the next check.
             let wasPaused =
                 state["Health"]?["Status"] == "unhealthy" && state["Health"]?["FailingStreak"] == 0
@@ -56,6 +65,15 @@ extension EngineClient {
                 } ?? false
             return sight
         }
+    }
+
+    /// Whether its last checks have failed; in podman, a success does not end the start period.
+    private static func keepsFailing(_ container: JSONValue) -> Bool {
+        let retries = container["Config"]?["Healthcheck"]?["Retries"]?.intValue ?? 0
+        // It keeps five results.
+        let count = min(retries > 0 ? retries : 3, 5)
+        let last = (container["State"]?["Health"]?["Log"]?.arrayValue ?? []).suffix(count)
+        return last.count == count && last.allSatisfy { $0["ExitCode"] != 0 }
     }
 
     /// The last line, without the characters that would control a terminal.
@@ -162,16 +180,26 @@ extension EngineClient {
     }
 
     /// Returns the state after the stop, which may take as long as the grace period.
-    func stop(_ id: String, graceSeconds: Int64) async throws(EngineFault) -> ContainerSight? {
+    func stop(_ id: String, graceSeconds: Int64?) async throws(EngineFault) -> ContainerSight? {
+        // Older versions of podman would kill it at once.
+        let grace = graceSeconds ?? (isPodman ? Work.Rules().graceSeconds : nil)
         do {
             _ = try await post(
-                "/containers/\(id)/stop?t=\(graceSeconds)",
-                timeoutMilliseconds: 120_000 + min(graceSeconds, 1 << 32) * 1_000
+                "/containers/\(id)/stop" + (grace.map { "?t=\($0)" } ?? ""),
+                timeoutMilliseconds: 120_000 + min(grace ?? 0, 1 << 32) * 1_000
             )
         } catch {
             if error.status != 404 { throw error }
         }
         return try await inspect(id)
+    }
+
+    /// Whether a signal asks a container to end, unlike one for a reload or a progress report.
+    package func stops(_ id: String, by signal: ContainerSignal) async -> Bool {
+        if signal.isStop { return true }
+        // An engine that shuts down no longer answers, and sends only stop signals.
+        guard let container = try? await get("/containers/\(id)/json") else { return true }
+        return signal.isStopSignal(of: container)
     }
 
     /// Kills a container and removes it with its unnamed volumes.
@@ -247,6 +275,15 @@ extension EngineClient {
                 Percent.encode(String($0)).replacing("%3A", with: ":").replacing("%40", with: "@")
             }
             .joined(separator: "/")
+    }
+}
+
+extension ContainerSignal {
+    /// Whether it is the stop signal of an inspected container.
+    package func isStopSignal(of container: JSONValue) -> Bool {
+        // podman has a number here.
+        let own = container["Config"]?["StopSignal"]
+        return isStopSignal(own?.stringValue ?? own?.intValue.map { "\($0)" } ?? "")
     }
 }
 

@@ -33,7 +33,7 @@ struct EngineEvents {
             /// It was created or started.
             case appeared
             case exited(code: Int32, cause: String)
-            case signalled
+            case signalled(ContainerSignal)
             case removed
             /// The container has to be inspected.
             case unclear
@@ -64,7 +64,10 @@ struct EngineEvents {
                 let name = attributes["name"]?.stringValue ?? ""
                 return container.isNamed(name) ? .task(container, .appeared) : .other(id)
             case "oom": outOfMemory.insert(id)
-            case "kill": return .task(container, .signalled)
+            case "kill":
+                // podman does not name the signal, which may be a harmless one.
+                guard let signal = attributes["signal"]?.stringValue else { break }
+                return .task(container, .signalled(ContainerSignal(signal)))
             case "die":
                 let code = attributes["exitCode"]?.stringValue.flatMap { Int32($0) } ?? -1
                 let cause = outOfMemory.remove(id) == nil ? "" : SwarmTask.outOfMemory

@@ -84,6 +84,16 @@ extension EngineClient {
         }
     }
 
+    /// Takes a stopped container off a network, if it is on it.
+    func disconnect(_ container: String, from network: Network) async throws(EngineFault) {
+        let body: JSONValue = ["Container": .string(container), "Force": true]
+        do {
+            _ = try await post("/networks/\(Percent.encode(network.name))/disconnect", body)
+        } catch {
+            if !"\(error)".contains("not connected") { throw error }
+        }
+    }
+
     /// Removes those of these networks that no container uses; the engine refuses it for the others.
     func removeUnusedNetworks() async {
         guard !isPodman, await networkTurns.mayHaveNetworks else { return }
@@ -115,7 +125,7 @@ extension EngineClient {
 
     /// The host ports of a task with the numbers that the engine has published for it.
     func publishedPorts(of task: SwarmTask) async throws(EngineFault) -> [PortConfig] {
-        let name = task.status.container?.id ?? task.displayName
+        let name = task.status.container?.id ?? task.engineName
         let container = try await get("/containers/\(Percent.encode(name))/json")
         return task.template.value.endpoint.ports.filter { $0.mode == .host }.compactMap { port in
             let bindings = container["NetworkSettings"]?["Ports"]?[port.engineKey]?.arrayValue ?? []

@@ -5,9 +5,11 @@ package import LinuxSystem
 ///
 /// dockerd shows some of them only in its command line and its `daemon.json`.
 package struct EngineSettings: Hashable, Sendable {
-    private struct HostAddresses: Hashable, Sendable {
+    private struct Defaults: Hashable, Sendable {
         var gateways: [String] = []
         var ports: String?
+        var logDriver = ""
+        var limitsLogs = false
     }
 
     /// Whether it runs with `--selinux-enabled`.
@@ -30,7 +32,7 @@ package struct EngineSettings: Hashable, Sendable {
     package private(set) var dnsServers: [String] = []
     package private(set) var dnsSearch: [String] = []
     package private(set) var dnsOptions: [String] = []
-    private var addresses = HostAddresses()
+    private var defaults = Defaults()
     /// The files as the engine sees them.
     package private(set) var root = ProcessRoot(of: 1)
 
@@ -39,9 +41,13 @@ package struct EngineSettings: Hashable, Sendable {
     private static let containerdRoot = "/var/lib/containerd"
 
     /// The addresses for `host-gateway`; empty for that of the default bridge.
-    package var hostGateways: [String] { addresses.gateways }
+    package var hostGateways: [String] { defaults.gateways }
     /// The address for the ports of new bridge networks that name none; nil for all addresses.
-    package var portAddress: String? { addresses.ports }
+    package var portAddress: String? { defaults.ports }
+
+    /// The default driver, and whether its options limit the size of logs.
+    var logDriver: String { defaults.logDriver }
+    var limitsLogs: Bool { defaults.limitsLogs }
 
     /// The settings of an engine that has said nothing.
     package init() {}
@@ -54,6 +60,7 @@ package struct EngineSettings: Hashable, Sendable {
     /// Reads the answers to `/info` and `/version`.
     init(info: JSONValue, version: JSONValue) {
         dataRoot = info["DockerRootDir"]?.stringValue ?? ""
+        defaults.logDriver = info["LoggingDriver"]?.stringValue ?? ""
         authorizationPlugins =
             info["Plugins"]?["Authorization"]?.arrayValue?.compactMap(\.stringValue) ?? []
         let options = info["SecurityOptions"]?.arrayValue ?? []
@@ -88,13 +95,16 @@ package struct EngineSettings: Hashable, Sendable {
         limitsStack =
             file["default-ulimits"]?["stack"] != nil
             || values("--default-ulimit").contains { $0.hasPrefix("stack=") }
+        defaults.limitsLogs =
+            file["log-opts"]?["max-size"] != nil
+            || values("--log-opt").contains { $0.hasPrefix("max-size=") }
         dnsServers = values("--dns", "dns")
         dnsSearch = values("--dns-search", "dns-search")
         dnsOptions = values("--dns-opt", "dns-opts")
-        addresses.gateways = values("--host-gateway-ip", "host-gateway-ip", "host-gateway-ips")
+        defaults.gateways = values("--host-gateway-ip", "host-gateway-ip", "host-gateway-ips")
         let prefix = "bridge=\(Self.bindingOption)="
         let flag = values("--default-network-opt").last { $0.hasPrefix(prefix) }
-        addresses.ports =
+        defaults.ports =
             flag.map { String($0.dropFirst(prefix.count)) }
             ?? file["default-network-opts"]?["bridge"]?[Self.bindingOption]?.stringValue
     }

@@ -28,7 +28,7 @@ struct PodmanHealth {
         rounds[container.id] = Task { await Self.check(container.id, engine) }
     }
 
-    /// Ends the checks of a container that was removed.
+    /// Ends the checks of a container that was removed, or is started again.
     mutating func forget(_ container: String) { rounds.removeValue(forKey: container)?.cancel() }
 
     /// Ends all checks; returns their tasks.

@@ -25,31 +25,57 @@ struct StepRunner: Sendable {
         _ task: SwarmTask?
     ) async throws -> Work.StepEnd {
         switch step {
-        case .look(let container): return .container(try await inspect(container))
+        case .look(let container): return .container(try await inspect(container, for: task))
         case .stop(let container, let grace):
             let sight = try await engine.stop(container, graceSeconds: grace)
             // It may hold ports that the next task needs; the engine refuses if it has ended.
             if let pause = sight?.pause { _ = try? await engine.post("/containers/\(pause)/kill") }
             return .container(sight)
-        case .removeContainer(let container):
+        case .removeContainer(let container, let files):
             try await engine.remove(container)
-            try await host.clear(id)
+            try await host.clear(files)
             await engine.removeUnusedNetworks()
-        case .removeFiles: try await host.clear(id)
+        case .removeFiles(let files): try await host.clear(files)
         case .drain: try await host.drain(id)
-        case .unwire:
+        case .unwire(let files):
             try await host.unwire(id)
+            if let files { try await host.empty(files) }
             await engine.removeUnusedNetworks()
-        case .pull, .create, .start, .wire, .serve, .release, .announce:
+        case .pull, .create, .reuse, .start, .wire, .serve, .release, .announce:
             guard let task else { throw ContainerBody.Refusal(description: "the task was deleted") }
             return try await advance(step, task)
         }
         return .done
     }
 
-    private func inspect(_ container: String?) async throws(EngineFault) -> ContainerSight? {
-        guard let container else { return nil }
-        return try await engine.inspect(container)
+    /// The container as this task sees it: the end of an earlier task's run is not its own.
+    private func inspect(_ container: String?, for task: SwarmTask?) async throws -> ContainerSight?
+    {
+        guard let container, var sight = try await engine.inspect(container) else { return nil }
+        if let task, task.origin != nil, sight.pid == nil,
+            try await host.lastStart(before: task) == sight.lastStart
+        {
+            sight.state = .created
+        }
+        return sight
+    }
+
+    private func reuse(_ container: String, for task: SwarmTask) async throws -> ContainerSight? {
+        guard var sight = try await inspect(container, for: task) else { return nil }
+        if try await host.lastStart(before: task) == nil {
+            // Someone has started it at the engine, with the empty secrets of the task before.
+            if sight.pid != nil {
+                guard let stopped = try await engine.stop(container, graceSeconds: 0) else {
+                    return nil
+                }
+                sight = stopped
+            }
+            try await host.note(lastStart: sight.lastStart, before: task)
+            sight.state = .created
+        }
+        // From its start on, managers send no secrets for a task.
+        if sight.state == .created, task.observed < .starting { _ = try await host.place(task) }
+        return sight
     }
 
     /// The steps on the way to a running task.
@@ -62,6 +88,7 @@ struct StepRunner: Sendable {
             // The engine would create a missing volume.
             try await host.checkStart(task, engine)
             return .container(try await create(task))
+        case .reuse(let container): return .container(try await reuse(container, for: task))
         case .start(let container):
             try await host.checkStart(task, engine)
             return try await start(container, of: task)
@@ -95,6 +122,7 @@ struct StepRunner: Sendable {
             engine.isPodman || engine.settings.hasSELinux
             ? try own.container(mode: mode, relabelling: files)
             : try own.container(mode: mode, files)
+        body = engine.settings.rotatingLogs(of: body)
         if let first = networks.first { body = own.placing(body, on: first) }
         if let image = try await exactImage(own.spec, of: task), image != own.spec.image {
             body["Labels"]?[ContainerLabel.imageName] = .string(own.spec.image)
@@ -102,7 +130,7 @@ struct StepRunner: Sendable {
         }
         let whole = try await host.adjust(engine.isPodman ? Podman.body(body) : body, task, engine)
         return try await engine.with(networks) {
-            try await engine.create(task.displayName, whole, for: task.id)
+            try await engine.create(task.engineName, whole, for: task.containerTask)
         }
     }
 
@@ -110,10 +138,15 @@ struct StepRunner: Sendable {
         if task.isAttachment || host.isOnHost(task) {
             return .container(try await engine.start(container))
         }
-        try await host.prepare(task, container)
+        try await host.prepare(task, container, engine)
         let networks = host.engineNetworks(task)
         try await engine.with(networks) {
-            for network in networks.dropFirst() {
+            // A network is removed with its last running container, and has another id afterwards.
+            let renewed =
+                task.origin == nil || engine.isPodman
+                ? [] : networks.filter { !$0.spec.isPredefined }
+            for network in renewed { try await engine.disconnect(container, from: network) }
+            for network in networks where network != networks.first || renewed.contains(network) {
                 try await engine.connect(container, of: task, to: network)
             }
         }

@@ -16,7 +16,7 @@ package struct TaskFolders: Sendable {
 
     private func folder(_ task: TaskID) -> String { "\(path)/\(task)" }
 
-    /// Writes the files of a container that is not there yet.
+    /// Writes the files of a container that does not run.
     package func write(_ files: [ContainerFile], for task: TaskID) throws -> [Mount] {
         if files.isEmpty { return [] }
         try FileManager.default.createDirectory(
@@ -53,7 +53,11 @@ package struct TaskFolders: Sendable {
                 user: UInt32(file.user) ?? 0,
                 group: UInt32(file.group) ?? 0
             )
-            try MemoryFolder.give("\(folder(task.id))/\(place)", user: user, group: group)
+            try MemoryFolder.give(
+                "\(folder(task.containerTask))/\(place)",
+                user: user,
+                group: group
+            )
         }
     }
 

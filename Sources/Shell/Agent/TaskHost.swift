@@ -19,6 +19,8 @@ package protocol TaskHost: Sendable {
     func review(_ containers: [JSONValue], _ engine: EngineClient) async
     /// The health of a container that is not a task may have changed.
     func followHealth(of container: String, _ engine: EngineClient) async
+    /// A container that is not a task was created, or has changed.
+    func followProjects(_ engine: EngineClient) async
 
     /// Passes on what has become of a standalone container.
     func settled(_ id: TaskID, _ report: StandaloneReport)
@@ -42,6 +44,10 @@ package protocol TaskHost: Sendable {
     func checkStart(_ task: SwarmTask, _ engine: EngineClient) async throws
     /// Writes the task's secrets and configs to where the engine finds them, and returns their mounts.
     func place(_ task: SwarmTask) async throws -> [Mount]
+    /// The last start of a container before this task got it; nil until that is noted.
+    func lastStart(before task: SwarmTask) async throws -> String?
+    /// Notes that time, so that it outlasts a crash.
+    func note(lastStart: String, before task: SwarmTask) async throws
     /// Changes the body that creates the task's container, for the gate and for Docker's socket.
     func adjust(
         _ body: JSONValue,
@@ -49,7 +55,7 @@ package protocol TaskHost: Sendable {
         _ engine: EngineClient
     ) async throws -> JSONValue
     /// Completes the files of a container with a gate, just before its start.
-    func prepare(_ task: SwarmTask, _ container: String) async throws
+    func prepare(_ task: SwarmTask, _ container: String, _ engine: EngineClient) async throws
     /// Connects the namespace of a process, and returns the ports of this node alone that lead to it.
     func wire(_ task: SwarmTask, _ pid: Int32) async throws -> [PortConfig]
     /// Opens the resolver in the namespace; the task has not started yet.
@@ -67,6 +73,8 @@ package protocol TaskHost: Sendable {
     func drain(_ task: TaskID) async throws
     /// Removes the interfaces and closes the resolver; the task has ended.
     func unwire(_ task: TaskID) async throws
+    /// Deletes what the secrets and configs of an ended container hold.
+    func empty(_ task: TaskID) async throws
     /// Removes the task's files after its container was removed.
     func clear(_ task: TaskID) async throws
 }

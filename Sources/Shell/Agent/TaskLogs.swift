@@ -33,7 +33,7 @@ package struct TaskLog {
 
     init(_ engine: EngineClient, _ task: SwarmTask, _ query: LogOptions) async throws(EngineFault) {
         let id = task.status.container?.id ?? ""
-        let name = Percent.encode(id.isEmpty ? task.displayName : id)
+        let name = Percent.encode(id.isEmpty ? task.engineName : id)
         call = try await engine.open("GET", "/containers/\(name)/logs" + query.text).call
         isTerminal = task.template.value.spec.container?.hasTerminal ?? false
         follows = query.follows

@@ -10,6 +10,7 @@ package final class FakeManagers: Sendable {
     private struct State {
         var tasks: [TaskID: SwarmTask] = [:]
         var calls: [TaskID: [String]] = [:]
+        var lastStarts: [TaskID: String] = [:]
         var agent: LoneAgent?
         var files = TaskFiles()
     }
@@ -90,6 +91,7 @@ package final class FakeManagers: Sendable {
         }
         func announce(_ task: SwarmTask) { managers.note(task.id, "announce") }
         func followHealth(of container: String, _ engine: EngineClient) {}
+        func followProjects(_ engine: EngineClient) {}
         func drain(_ task: TaskID) { managers.note(task, "drain") }
         func unwire(_ task: TaskID) { managers.note(task, "unwire") }
         func clear(_ task: TaskID) { managers.note(task, "clear") }
@@ -113,7 +115,14 @@ package final class FakeManagers: Sendable {
         func findBuild(_ spec: ContainerSpec, _: EngineClient) -> String { spec.image }
         func checkStart(_: SwarmTask, _: EngineClient) {}
         func adjust(_ body: JSONValue, _: SwarmTask, _: EngineClient) -> JSONValue { body }
-        func prepare(_: SwarmTask, _: String) {}
+        func prepare(_: SwarmTask, _: String, _: EngineClient) {}
+        func empty(_: TaskID) {}
+        func lastStart(before task: SwarmTask) -> String? {
+            managers.state.withLock { $0.lastStarts[task.id] }
+        }
+        func note(lastStart: String, before task: SwarmTask) {
+            managers.state.withLock { $0.lastStarts[task.id] = lastStart }
+        }
     }
 
     // MARK: Tasks

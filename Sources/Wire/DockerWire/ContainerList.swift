@@ -8,7 +8,7 @@ package struct ContainerList: Sendable {
 
     /// The query for the engine.
     package private(set) var query: [(name: String, value: String)]
-    private let filters: Filters
+    private var filters: Filters
     /// The engine's own limit would count containers that this node's filters leave out.
     private let limit: Int
     private let includesStopped: Bool
@@ -33,6 +33,24 @@ package struct ContainerList: Sendable {
         query = query.filter { !["limit", "all"].contains($0.name) } + [("all", "1")]
     }
 
+    /// Lets filters by a task's id or name find the container that an earlier task has left to it.
+    package mutating func findContainers(of assignment: Assignment) {
+        func translated(_ text: String) -> String {
+            guard let last = text.split(whereSeparator: { ".=$".contains($0) }).last,
+                let origin = TaskID(last).flatMap({ assignment.tasks[$0]?.origin })
+            else { return text }
+            return text.replacing(last, with: "\(origin)")
+        }
+        for key in ["label", "name"]
+        where filters.values(key).contains(where: { translated($0) != $0 }) {
+            filters = filters.setting(key, to: filters.values(key).map(translated))
+            query =
+                query.filter { $0.name != "filters" } + [
+                    ("filters", filters.text(without: Self.ownFilters))
+                ]
+        }
+    }
+
     // MARK: Replicas of projects
 
     private var composeLabels: [String] {
@@ -51,15 +69,15 @@ package struct ContainerList: Sendable {
     package mutating func include(_ replicas: [Replica]) {
         if replicas.isEmpty { return }
         let patterns = NamePatterns(filters.values("name"))
-        // The name of a task's container ends with the task's id.
-        let ids = replicas.filter { patterns.matches($0.name) }.map { "\($0.task.id)" }
+        // The name of a task's container ends with the id of its first task.
+        let ids = replicas.filter { patterns.matches($0.name) }.map { "\($0.task.containerTask)" }
         let sent = filters.setting("name", to: filters.values("name") + ids)
             .setting("label", to: filters.values("label").filter { !composeLabels.contains($0) })
         query =
             query.filter { $0.name != "filters" } + [
                 ("filters", sent.text(without: Self.ownFilters))
             ]
-        current = composeLabels.isEmpty ? nil : Set(replicas.map { "\($0.task.id)" })
+        current = composeLabels.isEmpty ? nil : Set(replicas.map { "\($0.task.containerTask)" })
     }
 
     /// A reply with those slots too that match, and whose task is not in it.
@@ -71,9 +89,13 @@ package struct ContainerList: Sendable {
     ) -> JSONValue {
         let listed = reply.arrayValue ?? []
         let tasks = Set(listed.compactMap { $0["Labels"]?[ContainerLabel.task]?.stringValue })
-        let others = slots.filter { !tasks.contains($0.task.map { "\($0.id)" } ?? "") }
-            .map { SlotDescription($0, in: state) }
-            .filter(SlotFilter(filters, includesStopped: includesStopped).admits)
+        let others = slots.filter { slot in
+            !(slot.task.map(state.tasks(sharingContainerWith:)) ?? []).contains {
+                tasks.contains("\($0.id)")
+            }
+        }
+        .map { SlotDescription($0, in: state) }
+        .filter(SlotFilter(filters, includesStopped: includesStopped).admits)
         return filtered(listed + others.map { $0.listed(at: now) })
     }
 

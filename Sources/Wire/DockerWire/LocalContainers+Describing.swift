@@ -76,15 +76,21 @@ extension LocalContainers {
         container["Id"]?.stringValue.flatMap { standalone[$0] }
     }
 
-    /// The task of a container, listed or inspected.
+    /// The current task of a container, listed or inspected.
     package func task(of container: JSONValue) -> SwarmTask? {
-        let label = container.containerLabels?[ContainerLabel.task]?.stringValue
-        guard let task = label.flatMap({ TaskID($0) }).flatMap({ assignment.tasks[$0] }) else {
-            return nil
-        }
+        guard let task = task(labelled: container.containerLabels) else { return nil }
         // `docker commit` copies labels to an image, and so to other containers.
         let names = container["Names"].texts + [container["Name"]?.stringValue ?? ""]
-        return names.contains("/\(task.displayName)") ? task : nil
+        return names.contains("/\(task.engineName)") ? task : nil
+    }
+
+    /// The engine's labels name the first task of a container.
+    func task(labelled labels: JSONValue?) -> SwarmTask? {
+        guard let first = labels?[ContainerLabel.task]?.stringValue.flatMap({ TaskID($0) }) else {
+            return nil
+        }
+        let all = assignment.tasks(inContainerOf: first)
+        return all.count < 2 ? all.first : TaskName.current(among: all) ?? all.first
     }
 
     private func description(
@@ -96,7 +102,7 @@ extension LocalContainers {
         if let task = task(of: container) {
             own.mode = assignment.isOnHost(task) ? "host" : "bridge"
             let project = ProjectContainer(task, in: assignment)
-            own.labels = project?.labels ?? []
+            own.labels = (project?.labels ?? []) + task.currentLabels
             own.ports = ContainerPorts(exposed: project?.exposed ?? [])
             for port in task.status.ports {
                 own.ports?.published[port.onNode] = UInt16(clamping: port.target)
@@ -113,7 +119,7 @@ extension LocalContainers {
                     isRunning ? place : nil,
                     of: task.id
                 )
-                endpoint["DNSNames"] = Self.names([task.displayName, Self.short(id), hostname])
+                endpoint["DNSNames"] = Self.names([task.engineName, Self.short(id), hostname])
                 let local = container["NetworkSettings"]?["Networks"]?[name]
                 own.networks.append(
                     JSONMember(name, assignment.isOnHost(task) ? endpoint : local ?? endpoint)
@@ -195,7 +201,7 @@ extension LocalContainers {
             let own = task.isAttachment ? standalone[container] : nil
             let member: JSONValue = [
                 "Name": .string(
-                    task.isAttachment ? own?.setup.name ?? container : task.displayName
+                    task.isAttachment ? own?.setup.name ?? container : task.engineName
                 ),
                 "EndpointID": .string("\(own?.id ?? id).\(network)"),
                 "MacAddress": .string(address.address.hardwareText),
@@ -208,6 +214,15 @@ extension LocalContainers {
 }
 
 extension SwarmTask {
+    /// The labels that users see in place of those of its container's first task.
+    var currentLabels: [JSONMember] {
+        guard origin != nil else { return [] }
+        return [
+            JSONMember(ContainerLabel.task, .string("\(id)")),
+            JSONMember(ContainerLabel.taskName, .string(displayName)),
+        ]
+    }
+
     /// Its ports in host mode, as `HostConfig` has them.
     fileprivate var portBindings: JSONValue {
         var bindings: JSONValue = [:]

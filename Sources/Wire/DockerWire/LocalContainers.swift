@@ -24,6 +24,9 @@ package struct LocalContainers: Sendable {
             event["Actor"]?["Attributes"]?["image"]?.renameBuild(to: name)
             event["from"]?.renameBuild(to: name)
         }
+        for label in task(labelled: event["Actor"]?["Attributes"])?.currentLabels ?? [] {
+            event["Actor"]?["Attributes"]?[label.key] = label.value
+        }
         // Docker has no event about the network `none` for a container on the swarm's networks.
         let attributes = event["Actor"]?["Attributes"]
         if attributes?["name"] == "none",

@@ -30,7 +30,9 @@ package struct LogFollower: Sendable {
     private static let lineBytesMax = 16 << 10
 
     private let request: LogRequest
-    private let origin: LogLine.Origin?
+    private var origin: LogLine.Origin?
+    /// Where the task's lines end, if a later task has written to the same log.
+    private var end: Timestamp?
     private let began: Timestamp
     /// Where the log begins, until a line has come.
     private var start: (since: Timestamp?, tail: UInt64?)
@@ -50,6 +52,18 @@ package struct LogFollower: Sendable {
         start = (request.since, isNew ? nil : request.tail)
     }
 
+    /// Leaves out the lines of other tasks in the same container.
+    package mutating func cut(to run: ContainerRun) {
+        guard let end = run.end else { return }
+        self.end = end
+        start.since = [start.since, run.start].compactMap(\.self).max()
+    }
+
+    /// Gives the next lines to a later task in the same container.
+    package mutating func follow(_ task: SwarmTask) {
+        origin = task.service.map { .init(node: task.node ?? .none, service: $0, task: task.id) }
+    }
+
     /// What to ask the task's node for.
     package var query: LogOptions {
         var query = LogOptions()
@@ -58,9 +72,9 @@ package struct LogFollower: Sendable {
         let resumed = positions.map(\.time).max().map { max($0, 0) - Self.overlapNanoseconds }
         if resumed == nil, let tail = start.tail { query.tail = "\(tail)" }
         if let since = resumed ?? start.since?.nanoseconds, since > 0 {
-            let (seconds, rest) = since.quotientAndRemainder(dividingBy: 1_000_000_000)
-            query.since = "\(seconds).\(String(1_000_000_000 + rest).dropFirst())"
+            query.since = Timestamp(nanoseconds: since).queryText
         }
+        query.until = end?.queryText ?? ""
         return query
     }
 
@@ -162,5 +176,33 @@ package struct LogFollower: Sendable {
             return nil
         }
         return task.observed >= .starting && node.status.state != .down
+    }
+}
+
+/// The part of a container's log that belongs to one of its tasks, by its node's clock.
+package struct ContainerRun: Sendable {
+    /// The end of the task before it; nil if managers know none.
+    package let start: Timestamp?
+    /// Nil for the newest task.
+    package let end: Timestamp?
+    /// The container's newest task that has started, or else this one.
+    package let newest: SwarmTask
+
+    /// Reads the tasks of its slot.
+    package init(of task: SwarmTask, in state: ClusterState) {
+        let started = state.tasks(sharingContainerWith: task).filter {
+            $0.observed >= .starting && $0.status.container != nil
+        }
+        start = started.prefix { $0.id != task.id }.last?.status.time
+        newest = started.last ?? task
+        end = newest.id == task.id ? nil : task.status.time
+    }
+}
+
+extension Timestamp {
+    /// As the engine takes it for `since` and `until`.
+    package var queryText: String {
+        let (seconds, rest) = nanoseconds.quotientAndRemainder(dividingBy: 1_000_000_000)
+        return "\(seconds).\(String(1_000_000_000 + rest).dropFirst())"
     }
 }

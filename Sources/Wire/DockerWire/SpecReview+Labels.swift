@@ -21,6 +21,7 @@ extension SpecReview {
         try checkVolumes(of: spec)
         try checkBalance(of: spec)
         try checkDrain(spec.annotations.labels)
+        try settleSwap(of: &spec)
         _ = try chooses("started", over: "healthy", in: ServiceLabel.ready, of: spec)
         guard var container = spec.task.container else { return }
         container.labels.removeQuotes()
@@ -150,6 +151,20 @@ extension SpecReview {
         }
     }
 
+    /// `docker stack deploy` has no key for a project's `memswap_limit`, which includes the memory.
+    private func settleSwap(of spec: inout ServiceSpec) throws(DockerFault) {
+        guard let limit = spec.annotations.labels[ServiceLabel.projectSwap].flatMap({ Int64($0) })
+        else { return }
+        let memory = spec.task.resources?.limits?.memoryBytes ?? 0
+        guard memory > 0 ? limit < 0 || limit >= memory : limit < 0 else {
+            throw DockerFault(
+                400,
+                "memswap_limit needs a memory limit that is not larger; set mem_limit"
+            )
+        }
+        if memory > 0 { spec.task.resources?.swapBytes = limit < 0 ? -1 : limit - memory }
+    }
+
     private func checkVolumes(of spec: ServiceSpec) throws(DockerFault) {
         let label = ServiceLabel.volumes
         if spec.task.container?.labels[label] != nil {
@@ -159,9 +174,13 @@ extension SpecReview {
                 example: "pinned"
             )
         }
-        guard let value = spec.annotations.labels[label], value != "anywhere" else { return }
-        guard value == "pinned" || value == "shared" else {
-            throw Self.invalid(label, "it is not pinned, shared or anywhere", example: "pinned")
+        guard let value = spec.annotations.labels[label] else { return }
+        guard ["pinned", "shared", "failover", "anywhere"].contains(value) else {
+            throw Self.invalid(
+                label,
+                "it is not pinned, shared, failover or anywhere",
+                example: "pinned"
+            )
         }
     }
 

@@ -129,9 +129,14 @@ extension SpecReview {
 
     private func sharedVolumes(in spec: ServiceSpec) -> [String] {
         let name = spec.annotations.name
-        let open =
+        var open =
             state.volumes.slots(of: name).isEmpty
             ? [] : state.volumeProblems.filter { $0.service == name }.prefix(3).map(\.text)
+        if let path = state.defaultFolder(of: spec) {
+            open.append(
+                "if \(path.prefix(64)) is on a node's own disk, each task waits for its node; for logs or a cache, add the label \(ServiceLabel.volumes)=anywhere"
+            )
+        }
         guard spec.update?.order == .startFirst else { return open }
         return open
             + LocalMounts(spec).kept.map {

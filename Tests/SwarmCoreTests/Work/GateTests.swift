@@ -67,14 +67,11 @@ struct GateTests {
         #expect(!world.containers.values.contains(where: \.isRunning) && world.broken == [])
     }
 
-    @Test("one that no task would follow runs on")
+    @Test("a job's task with a pause container runs on")
     func kept() {
         var world = WorkWorld(seed: 1, faults: .none)
         var task = task
-        var template = task.template.value
-        template.spec.restart = RestartPolicy()
-        template.spec.restart?.condition = .none
-        task.template = Shared(template)
+        task.jobIteration = Version(1)
         world.adopt(task, isRunning: true)
         world.run(milliseconds: 5_000)
         #expect(world.status(task).hasPrefix("running") && world.announced == [task.id])

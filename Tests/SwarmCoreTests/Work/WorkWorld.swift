@@ -33,9 +33,13 @@ struct WorkWorld: ~Copyable {
     }
 
     struct Container {
+        /// The task in its labels.
         let task: TaskID
         let id: String
+        /// A later task that has got it, as the node has stored that.
+        var heir: TaskID?
         var state = ContainerSight.State.created
+        /// Since its creation, or since the heir has got it.
         var starts = 0
         /// Whether its first process is still the gate.
         var isAtGate = false
@@ -48,6 +52,14 @@ struct WorkWorld: ~Copyable {
         }
         var listed: Work.ListedContainer { Work.ListedContainer(task: task, id: id) }
         var isRunning: Bool { sight.pid != nil }
+        var user: TaskID { heir ?? task }
+
+        /// The end of an earlier task's run is not the heir's.
+        func sight(for task: TaskID?) -> ContainerSight {
+            var sight = sight
+            if heir != nil, heir == task, starts == 0 { sight.state = .created }
+            return sight
+        }
     }
 
     /// What holds for one run of the daemon.
@@ -79,6 +91,8 @@ struct WorkWorld: ~Copyable {
     var announced: Set<TaskID> = []
     /// Tasks with a directory for their secrets.
     var folders: Set<TaskID> = []
+    /// Those whose secrets have their contents.
+    private(set) var secrets: Set<TaskID> = []
     private(set) var broken: [String] = []
     private var isEngineUp = false
     private var events: [(moment: Moment, order: Int, event: Event)] = []
@@ -186,7 +200,7 @@ struct WorkWorld: ~Copyable {
     /// A task's process ends by itself.
     mutating func exit(_ id: TaskID, code: Int32) {
         let name = containers.keys.sorted().first { name in
-            containers[name]?.task == id
+            containers[name]?.user == id
         }
         if let name, containers[name]?.isRunning == true {
             set(name, .exited(code: code, cause: ""))
@@ -201,7 +215,7 @@ struct WorkWorld: ~Copyable {
 
     mutating func setHealth(_ id: TaskID, _ health: ContainerSight.Health) {
         for name in containers.keys.sorted() {
-            guard let container = containers[name], container.task == id,
+            guard let container = containers[name], container.user == id,
                 let pid = container.sight.pid
             else { continue }
             set(name, .running(pid: pid, health))
@@ -330,7 +344,7 @@ struct WorkWorld: ~Copyable {
         guard report.status.state.isTerminal else { return }
         let isRunning = containers.values.contains { container in
             // One that a user has started again waits at its gate.
-            container.task == task.id && container.isRunning
+            container.user == task.id && container.isRunning
                 && (container.starts == 1 || !container.isAtGate)
         }
         check(!isRunning, "\(task.id) is \(report.status.state.name) and runs")
@@ -346,16 +360,23 @@ struct WorkWorld: ~Copyable {
     ) -> Work.StepEnd {
         guard let id = id ?? task?.id else { return .done }
         switch step {
-        case .look(let container): return .container(container.flatMap { find($0)?.sight })
+        case .look(let container):
+            return .container(container.flatMap { find($0)?.sight(for: task?.id) })
         case .pull: return .done
         case .create:
             guard let task else { return .done }
-            folders.insert(id)
-            create(task.displayName, id)
-            return .container(containers[task.displayName]?.sight)
+            folders.insert(task.containerTask)
+            secrets.insert(task.containerTask)
+            create(task.engineName, task.containerTask, heir: task.origin.map { _ in id })
+            return .container(containers[task.engineName]?.sight)
+        case .reuse(let container):
+            guard let name = name(of: container), let task else { return .container(nil) }
+            reuse(name, for: task)
+            return .container(containers[name]?.sight(for: id))
         case .start(let container):
             guard let name = name(of: container) else { return .container(nil) }
             check(task?.desired != .ready, "\(id) is started while it is only to be ready")
+            check(containers[name]?.user == id, "\(id) starts the container of another task")
             start(name)
             return .gated(containers[name]?.sight)
         case .release(let container, let pid, let isClosed):
@@ -367,6 +388,10 @@ struct WorkWorld: ~Copyable {
                 wired.contains(id) && served.contains(id),
                 "\(id) is released without its network"
             )
+            check(
+                !waiting.isAtGate || waiting.pause != nil || secrets.contains(waiting.task),
+                "\(id) is released without its secrets"
+            )
             // After a restart of the daemon, only the reported process tells of an earlier run.
             let known = tasks[id]?.status.container?.pid ?? 0
             check(known == 0 || known == pid, "the program of \(id) runs twice")
@@ -376,34 +401,55 @@ struct WorkWorld: ~Copyable {
             check(!announced.contains(id), "\(id) is stopped before it is drained")
             if containers[name]?.isRunning == true { set(name, .exited(code: 143, cause: "")) }
             return .container(containers[name]?.sight)
-        case .removeContainer(let container):
+        case .removeContainer(let container, let files):
             if let name = name(of: container) { destroy(name) }
-            folders.remove(id)
-        case .removeFiles: folders.remove(id)
+            folders.remove(files)
+            secrets.remove(files)
+        case .removeFiles(let files):
+            folders.remove(files)
+            secrets.remove(files)
         case .wire:
             wired.insert(id)
             return .wired([PortConfig(target: 80, published: 30_000, mode: .host)])
         case .serve: served.insert(id)
         case .announce:
             let isAtGate = containers.values.contains {
-                $0.task == id && $0.isAtGate && $0.starts == 1
+                $0.user == id && $0.isAtGate && $0.starts == 1
             }
             check(!isAtGate, "\(id) is announced at its gate")
             announced.insert(id)
         case .drain: announced.remove(id)
-        case .unwire:
+        case .unwire(let files):
+            if let files { secrets.remove(files) }
             wired.remove(id)
             served.remove(id)
         }
         return .done
     }
 
-    private mutating func create(_ name: String, _ task: TaskID) {
+    private mutating func reuse(_ name: String, for task: SwarmTask) {
+        guard let container = containers[name] else { return }
+        if container.heir != task.id {
+            check(
+                !container.isRunning || container.isAtGate,
+                "\(task.id) takes a container whose program runs"
+            )
+            if container.isRunning { set(name, .exited(code: 137, cause: "")) }
+            containers[name]?.heir = task.id
+            containers[name]?.starts = 0
+        }
+        if containers[name]?.starts == 0, task.observed < .starting {
+            folders.insert(container.task)
+            secrets.insert(container.task)
+        }
+    }
+
+    private mutating func create(_ name: String, _ task: TaskID, heir: TaskID? = nil) {
         if containers[name] != nil { return }
         let isSecond = containers.values.contains { $0.task == task }
         check(!isSecond, "\(task) has two containers")
         count += 1
-        let container = Container(task: task, id: "c\(count)")
+        let container = Container(task: task, id: "c\(count)", heir: heir)
         containers[name] = container
         tell(.appeared(container.listed))
     }

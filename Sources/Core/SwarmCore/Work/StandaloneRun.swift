@@ -158,7 +158,7 @@ struct StandaloneRun {
 
     private mutating func stepToEnd() -> Work.Step? {
         wiring = nil
-        if ties != TaskRun.Ties() { return .unwire }
+        if ties != TaskRun.Ties() { return .unwire(files: task.id) }
         wantsAddresses = false
         return nil
     }

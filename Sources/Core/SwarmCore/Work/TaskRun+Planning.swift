@@ -13,6 +13,7 @@ extension TaskRun {
             hold(container)
             return nil
         }
+        if share == .doubtful, task != nil { return nil }
         if container.isUnseen { return look }
         if end == nil {
             if awaitsRestart(at: now) { return look }
@@ -52,6 +53,7 @@ extension TaskRun {
             return
         }
         switch container {
+        case .there where share != .own: break
         case .there(let sight):
             switch sight.state {
             case .exited(0, _): endAsComplete()
@@ -65,7 +67,7 @@ extension TaskRun {
                 let suffix = cause.isEmpty ? "" : ": \(cause)"
                 fail("task: non-zero exit (\(code))" + suffix, hasRun: true)
             case .created where sight.pause != nil,
-                .running where sight.pause != nil && isReplaceable:
+                .running where sight.pause != nil && task?.jobIteration == nil:
                 fail("its container is from a build before 0.1.0", hasRun: sight.isRunning)
             case .running(let pid, _) where ![nil, 0, pid].contains(status.container?.pid):
                 fail("the container was restarted", hasRun: true)
@@ -90,11 +92,6 @@ extension TaskRun {
         }
     }
 
-    /// Whether another task follows if this one fails, and loses no progress of a job.
-    private var isReplaceable: Bool {
-        task?.jobIteration == nil && task?.template.value.spec.restart?.condition != .some(.none)
-    }
-
     private func earlyStart(_ rules: Work.Rules) -> EarlyStart? {
         task?.service.flatMap { rules.earlyStarts[$0] }
     }
@@ -117,7 +114,7 @@ extension TaskRun {
         guard end == nil else { return }
         var status = status
         // The container may have started without this node's report of it.
-        if hasRun { status.message = "started" }
+        if hasRun { status.message = SwarmTask.started }
         status.state = !hasRun && status.state < .starting ? .rejected : .failed
         status.error = error
         end = status
@@ -128,9 +125,15 @@ extension TaskRun {
 
     private mutating func stepForward(at now: Moment, _ rules: Work.Rules) -> Work.Step? {
         enter(.preparing, "preparing")
+        if share == .none {
+            // Managers stop the task before this one only once this one is ready.
+            enter(.ready, "prepared")
+            return nil
+        }
         if container == .none, !files.isPulled { return .pull }
         files.areStored = true
         guard let sight = container.sight else { return .create }
+        if share == .borrowed { return .reuse(container: sight.id) }
         show(sight)
         guard case .running(let pid, let health) = sight.state else {
             enter(.ready, "prepared")
@@ -178,6 +181,7 @@ extension TaskRun {
         var shown = ContainerStatus()
         shown.id = sight.id
         shown.pid = sight.pid ?? 0
+        shown.hasOwnVolumes = sight.hasOwnVolumes
         if case .exited(let code, _) = sight.state { shown.exitCode = code }
         if end == nil { status.container = shown } else { end?.container = shown }
     }
@@ -193,18 +197,21 @@ extension TaskRun {
         if let sight = container.sight, sight.isRunning {
             process.drain.since = process.drain.since ?? now
             let grace =
-                isLeaving || process.isReleased == .no ? 0 : graceSeconds ?? rules.graceSeconds
+                isLeaving || process.isReleased == .no ? 0 : graceSeconds
             return .stop(container: sight.id, graceSeconds: grace)
         }
-        if let sight = container.sight { show(sight) }
+        if let sight = container.sight, share == .own { show(sight) }
         let limit = endLimit ?? now.advanced(milliseconds: rules.endMilliseconds)
         endLimit = limit
         let isTied = ties != Ties()
-        if isTied, now < limit { return .unwire }
+        let unwire = Work.Step.unwire(files: hasContainer ? containerTask : nil)
+        if isTied, now < limit { return unwire }
         if let end, end.state > status.state { status = end }
-        if isTied { return .unwire }
-        guard let id = container.id else { return files.areStored ? .removeFiles : nil }
+        if isTied { return unwire }
+        guard let id = container.id else {
+            return files.areStored ? .removeFiles(containerTask) : nil
+        }
         files.areStored = true
-        return task == nil ? .removeContainer(id) : nil
+        return task == nil ? .removeContainer(id, files: containerTask) : nil
     }
 }

@@ -23,6 +23,9 @@ extension TaskRun {
         case (.look, .container(let sight)), (.create, .container(let sight)),
             (.stop, .container(let sight)):
             container = Known(sight)
+        case (.reuse, .container(let sight)):
+            container = Known(sight)
+            if sight != nil { share = .own }
         case (.removeContainer, _): (container, files.areStored) = (.none, false)
         case (.removeFiles, _): files.areStored = false
         default: tie(running.step)
@@ -100,7 +103,7 @@ extension TaskRun {
     /// Lets the engine be asked about the container that the step concerns.
     private mutating func doubt(_ step: Work.Step) {
         switch step {
-        case .look, .create, .start, .release, .stop, .removeContainer:
+        case .look, .create, .reuse, .start, .release, .stop, .removeContainer:
             container = .unseen(id: container.id)
         case .pull, .wire, .serve, .announce, .drain, .unwire, .removeFiles: break
         }
@@ -119,9 +122,11 @@ extension TaskRun {
 
     /// Takes over what an event says of a container; nil if it was removed.
     mutating func see(_ container: Work.ListedContainer, _ state: ContainerSight.State?) {
-        let sight = state.map { Known.there(ContainerSight(id: container.id, state: $0)) } ?? .none
         guard self.container.id == container.id else { return }
-        self.container = sight
+        var sight = state.map { ContainerSight(id: container.id, state: $0) }
+        sight?.hasOwnVolumes = status.container?.hasOwnVolumes ?? false
+        let mayBeOld = sight != nil && process.expectsOldEvents
+        self.container = mayBeOld ? .unseen(id: container.id) : Known(sight)
         running?.isDoubtful = true
     }
 
@@ -152,6 +157,7 @@ extension Work.Step {
         case .look: "inspecting the container failed: "
         case .pull: "pulling the image failed: "
         case .create: "creating the container failed: "
+        case .reuse: "preparing the container failed: "
         case .drain: "withdrawing the names failed: "
         case .stop: "stopping the container failed: "
         case .unwire: "disconnecting the networks failed: "
@@ -164,7 +170,7 @@ extension Work.Step {
     /// Whether the result may be older than an event that came meanwhile.
     fileprivate var mayBeOutdated: Bool {
         switch self {
-        case .look, .create, .start, .release: true
+        case .look, .create, .reuse, .start, .release: true
         default: false
         }
     }

@@ -8,6 +8,8 @@ package enum OutsideStop: String, Hashable, Sendable {
     case stopped = "stopped from outside"
     /// By `docker restart`, or by a restart of the engine or the machine.
     case interrupted = "interrupted by a restart"
+    /// Managers have given up its node; only they use these words.
+    case lost = "lost with its node"
 }
 
 extension SwarmTask {
@@ -25,6 +27,7 @@ extension TaskRun {
 
     /// Notes that the container is being stopped.
     mutating func noteStop(_ kind: OutsideStop, at now: Moment, _ rules: Work.Rules) {
+        if share != .own { return }
         if let known = process.stop, known.kind == .interrupted, now < known.until { return }
         let grace = UInt64(min(graceSeconds ?? rules.graceSeconds, 1 << 30)) * 1_000
         process.stop = (kind, now.advanced(milliseconds: grace + Self.signalMilliseconds))
@@ -42,7 +45,7 @@ extension TaskRun {
     }
 
     private func outsideStop(at now: Moment) -> OutsideStop? {
-        guard let sight = container.sight else { return nil }
+        guard let sight = container.sight, share == .own else { return nil }
         if let pid = sight.pid {
             return [nil, 0, pid].contains(status.container?.pid) ? nil : .interrupted
         }

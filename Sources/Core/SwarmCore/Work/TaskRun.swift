@@ -26,6 +26,17 @@ struct TaskRun {
         }
     }
 
+    /// A task's part in a container that several tasks of its slot use, one after the other.
+    enum Share: Hashable {
+        /// Another task has the container, and the folders.
+        case none
+        /// The same, but this task's program may be in it, until the other one has stopped it.
+        case doubtful
+        /// This task has them, but the container's state is that of another task's run.
+        case borrowed
+        case own
+    }
+
     /// Something outside of the engine that one step does and another one takes back.
     enum Tie: Hashable {
         case no
@@ -49,6 +60,8 @@ struct TaskRun {
         var holder: Int32?
         /// Until then it stays withdrawn for a successor whose container is being created.
         var yieldsUntil = Moment.zero
+        /// Whether an event of an earlier task's run in the same container may still come.
+        var expectsOldEvents = false
         /// What an exit means until then.
         var stop: (kind: OutsideStop, until: Moment)?
         /// Since when it could be stopped, and the time of its `TaskDrain`.
@@ -104,6 +117,7 @@ struct TaskRun {
     private static let killMilliseconds: UInt64 = 10_000
 
     let id: TaskID
+    var share: Share
     /// Nil once managers have deleted the task, and for containers of unknown tasks.
     var task: SwarmTask?
     /// What this node reports of the task.
@@ -119,8 +133,8 @@ struct TaskRun {
     var running: Running?
     var attempts = Attempts()
     var reporting = Reporting()
-    /// The name of the task's container.
-    let name: String?
+    /// The name of the task's container, and the task for which that was created.
+    private let identity: (name: String?, task: TaskID)
     /// The time between the stop signal and KILL, also after managers have deleted the task.
     let graceSeconds: Int64?
 
@@ -128,9 +142,10 @@ struct TaskRun {
     init(_ id: TaskID, _ task: SwarmTask?, isOld: Bool) {
         self.id = id
         self.task = task
+        share = task?.origin == nil ? .own : .none
         // A container outside of services is not this node's to look at or to remove.
         let isAttachment = task?.isAttachment ?? false
-        name = isAttachment ? nil : task?.displayName
+        identity = (isAttachment ? nil : task?.engineName, task?.origin ?? id)
         let grace = task?.template.value.spec.container?.stopGracePeriod
         graceSeconds = grace.map { max($0.components.seconds, 0) }
         status = task?.status ?? TaskStatus()
@@ -146,7 +161,7 @@ struct TaskRun {
             end = status
         } else if isOld, !isAttachment {
             ties = Ties(wired: .maybe, served: .maybe, announced: .maybe)
-            files.areStored = true
+            files.areStored = share == .own
         }
     }
 
@@ -190,6 +205,23 @@ struct TaskRun {
         let endpoint = task.template.value.endpoint
         return task.service == new.service && task.slot == new.slot && endpoint.mode == .dnsrr
             && endpoint.ports.isEmpty
+    }
+
+    var name: String? { identity.name }
+    var containerTask: TaskID { identity.task }
+    var hasContainer: Bool { share == .borrowed || share == .own }
+
+    /// Whether managers know that it has ended.
+    var isEndKnown: Bool {
+        task?.observed.isTerminal != false
+            || status.state.isTerminal && !reporting.isWaiting && !reporting.isSent
+    }
+
+    /// Whether it has ended, and leaves its container to the next task.
+    var isDone: Bool {
+        guard let end, running == nil else { return false }
+        return status.state >= end.state && ties == Ties() && !container.isUnseen
+            && container.sight?.isRunning != true
     }
 
     /// Whether nothing of a deleted task is left.

@@ -20,8 +20,12 @@ extension Work {
             reports.add(&run)
         }
         if step == nil { run.attempts.cause = nil }
-        runs[id] = run.isOver ? nil : run
-        if run.isOver, let returned = run.reporting.returned { take(returned, at: now) }
+        runs[id] = run
+        if passContainer(of: id) { return changed.append(id) }
+        if run.isOver {
+            dismiss(run)
+            if let returned = run.reporting.returned { take(returned, at: now) }
+        }
         guard let step, !run.files.isParked || !step.isForward else { return }
         if now < run.attempts.notBefore {
             timers.insert(Timer(moment: run.attempts.notBefore, task: id))

@@ -25,7 +25,7 @@ extension Work {
         case isolated(Bool)
         /// All tasks that serve for a while before they stop.
         case drains([TaskDrain])
-        /// Someone sends a signal to a task's container.
+        /// Someone asks a task's container to end.
         case stopping(TaskID, OutsideStop)
         /// All services on which `waggle.ready=started` acts; it comes before their tasks.
         case earlyStarts([ServiceID: EarlyStart])

@@ -16,8 +16,8 @@ import HeapModule
 /// position. After a restart of the daemon or of the engine, or after a step with an unknown
 /// outcome, the engine is asked first, and the task goes on from there.
 ///
-/// - A task has at most one container in its life: its name contains the task's id, and one that
-///   ran is never started again. The orchestrator replaces tasks.
+/// - A task has at most one container in its life, and runs its program at most once. That container
+///   has the id of the task in its name, or that of the task's origin (`Work+Containers.swift`).
 /// - A task's end is reported once its interfaces are removed, so that its addresses are free.
 /// - The container of an ended task stays for its logs until managers delete the task.
 /// - Tasks that wait for the same image share one pull.
@@ -30,14 +30,14 @@ import HeapModule
 package struct Work: ~Copyable, Engine {
     var rules: Rules
     var runs: [TaskID: TaskRun] = [:]
+    /// By the task for which a container was created; without those that only that task uses.
+    var users: [TaskID: ContainerUsers] = [:]
     var reports = ReportQueue()
     /// Tasks that wait for a pull that is running.
     var pulls: [PullKey: [TaskID]] = [:]
     var link = Link.away
-    /// Why the engine is away, if it is.
-    private var problem = ""
-    /// The number of the newest list.
-    private var lists: UInt64 = 0
+    /// Why the engine is away, if it is, and the number of its newest list.
+    private var engine = (problem: "", lists: UInt64(0))
     /// Whether a complete set of tasks has arrived; before that no container is a stranger.
     var isAssigned = false
     var isLeaving = false
@@ -120,14 +120,14 @@ package struct Work: ~Copyable, Engine {
             for id in deleted { forsake(id) }
         case .connected:
             connect()
-            problem = ""
-            for id in runs.keys.sorted() { explain(id, problem, at: now) }
+            engine.problem = ""
+            for id in runs.keys.sorted() { explain(id, engine.problem, at: now) }
         case .disconnected(let reason):
             disconnect()
-            problem = reason
-            for id in runs.keys.sorted() { explain(id, problem, at: now) }
+            engine.problem = reason
+            for id in runs.keys.sorted() { explain(id, engine.problem, at: now) }
         case .listed(let number, let containers):
-            if number == lists { compare(containers, at: now) }
+            if number == engine.lists { compare(containers, at: now) }
         case .surveyed(let survey): review(survey)
         case .ended(let id, let end):
             standalone.finish(id, end, at: now, rules)
@@ -140,7 +140,9 @@ package struct Work: ~Copyable, Engine {
             let end = now.advanced(milliseconds: rules.drainMilliseconds)
             idleUntil = isIsolated ? .distantFuture : end
         case .drains(let all): follow(all)
-        case .stopping(let id, let kind): runs[id]?.noteStop(kind, at: now, rules)
+        case .stopping(let id, let kind):
+            let holder = holder(of: runs[id]?.containerTask ?? id)
+            runs[holder]?.noteStop(kind, at: now, rules)
         case .earlyStarts(let all):
             if all != rules.earlyStarts { changed.append(contentsOf: runs.keys.sorted()) }
             rules.earlyStarts = all
@@ -148,6 +150,7 @@ package struct Work: ~Copyable, Engine {
         case .noted(let id, let problem): note(problem, at: id, now)
         case .reported(let number):
             reports.settle(number, isApplied: true, &runs, at: now, rules)
+            reviewHolders()
         case .unreported(let number):
             reports.settle(number, isApplied: false, &runs, at: now, rules)
         case .leave:
@@ -215,10 +218,13 @@ package struct Work: ~Copyable, Engine {
                 var run = TaskRun(task.id, task, isOld: true)
                 if let found = runs[task.id] { run.container = found.container }
                 runs[task.id] = run
+                enlist(task.id)
             }
             take(task, at: now)
         }
-        if isFirst { changed.append(contentsOf: runs.keys.sorted()) }
+        guard isFirst else { return }
+        findHolders()
+        changed.append(contentsOf: runs.keys.sorted())
     }
 
     mutating func take(_ task: SwarmTask, at now: Moment) {
@@ -231,8 +237,9 @@ package struct Work: ~Copyable, Engine {
         // Desired states only rise, so a lower one is outdated, or from a backup.
         var task = task
         if let known = run.task { task.desired = max(task.desired, known.desired) }
+        let isNew = runs[task.id] == nil
         let isNews =
-            runs[task.id] == nil || run.task?.desired != task.desired
+            isNew || run.task?.desired != task.desired
             || run.task?.observed.isTerminal != task.observed.isTerminal
         run.task = task
         if run.end == nil, run.status.state < .accepted {
@@ -243,7 +250,8 @@ package struct Work: ~Copyable, Engine {
         // Managers may have lost a report.
         if run.status.state > task.observed, !run.reporting.isSent { reports.add(&run) }
         runs[task.id] = run
-        if problem != "" { explain(task.id, problem, at: now) }
+        if isNew { enlist(task.id) }
+        if engine.problem != "" { explain(task.id, engine.problem, at: now) }
         if !run.isWanted { interrupt(task.id) }
         if isNews { changed.append(task.id) }
     }
@@ -267,8 +275,8 @@ package struct Work: ~Copyable, Engine {
     private mutating func connect() {
         disconnect()
         link = .listing(early: [])
-        lists += 1
-        outputs.append(.list(lists))
+        engine.lists += 1
+        outputs.append(.list(engine.lists))
     }
 
     /// Gives up all steps on the engine, whose outcomes are unknown.
@@ -319,13 +327,13 @@ package struct Work: ~Copyable, Engine {
         standalone.review(survey)
         for id in runs.keys.sorted() where runs[id]?.review(survey) == true { changed.append(id) }
         for container in survey.own {
-            let run = runs[container.task]
+            let run = runs[holder(of: container.task)]
             if run?.running == nil, run?.container.id == nil { find(container) }
         }
     }
 
     private mutating func find(_ container: ListedContainer) {
-        let id = container.task
+        let id = holder(of: container.task)
         var run = runs[id] ?? TaskRun(id, nil, isOld: true)
         run.container = .unseen(id: container.id)
         runs[id] = run
@@ -337,7 +345,10 @@ package struct Work: ~Copyable, Engine {
     private mutating func notice(_ container: ListedContainer) {
         if case .listing(let early) = link { link = .listing(early: early + [container]) }
         guard case .here = link else { return }
-        if let run = runs[container.task] {
+        let id = holder(of: container.task)
+        if let run = runs[id] {
+            // Events come in order, so those of an earlier task's run came before this start.
+            if run.status.state >= .starting { runs[id]?.process.expectsOldEvents = false }
             if run.running?.step == .create { return }
             if run.container.id == container.id, run.container.sight?.hasExited != true { return }
         }
@@ -346,7 +357,8 @@ package struct Work: ~Copyable, Engine {
 
     private mutating func see(_ container: ListedContainer, _ state: ContainerSight.State?) {
         guard case .here = link else { return }
-        runs[container.task]?.see(container, state)
-        changed.append(container.task)
+        let id = holder(of: container.task)
+        runs[id]?.see(container, state)
+        changed.append(id)
     }
 }

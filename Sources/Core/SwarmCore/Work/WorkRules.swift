@@ -33,7 +33,7 @@ extension Work {
         package var surveyMilliseconds: UInt64 = 20_000
         /// Time between two looks at a container whose health is outdated; no event ends that.
         package var healthMilliseconds: UInt64 = 1_000
-        /// SwarmKit's default.
+        /// The grace period that is assumed where the engine chooses it.
         package var graceSeconds: Int64 = 10
         /// Time for managers to apply a report, before it is repeated.
         package var reportMilliseconds: UInt64 = 30_000
@@ -56,7 +56,7 @@ extension Work {
             switch step {
             case .pull: pullMilliseconds
             case .stop(_, let grace):
-                engineMilliseconds + UInt64(min(max(grace, 0), 1 << 32)) * 1_000
+                engineMilliseconds + UInt64(min(max(grace ?? graceSeconds, 0), 1 << 32)) * 1_000
             case _ where step.isLocal: localMilliseconds
             default: engineMilliseconds
             }

@@ -12,6 +12,10 @@ extension Work {
         case pull
         /// Create the task's container; find it if it is there already.
         case create
+        /// Prepare the container of an earlier task for this one, which then sees it as created.
+        ///
+        /// It may be repeated at any time, and then gives the state of this task's own run.
+        case reuse(container: String)
         /// Start the container, which then waits at its gate unless it is on the host's network.
         case start(container: String)
         /// Give the namespace of a process its interfaces and routes, or complete them.
@@ -26,13 +30,13 @@ extension Work {
         case announce
         /// Take the task's names back, so that new connections go elsewhere.
         case drain
-        /// Send the stop signal, and kill the container after the grace period.
-        case stop(container: String, graceSeconds: Int64)
-        /// Remove the interfaces, routes and resolver.
-        case unwire
-        case removeContainer(String)
+        /// Send the stop signal, and kill the container after the grace period; nil for the engine's.
+        case stop(container: String, graceSeconds: Int64?)
+        /// Remove the interfaces, routes and resolver, and empty the secrets under this task's id.
+        case unwire(files: TaskID?)
+        case removeContainer(String, files: TaskID)
         /// Remove the secrets and configs of a task that has no container.
-        case removeFiles
+        case removeFiles(TaskID)
     }
 
     /// Identifies a step that was begun; numbers are never reused.
@@ -78,6 +82,7 @@ extension Work {
 
     /// A container with the label of a task, from a list of all containers.
     package struct ListedContainer: Hashable, Sendable {
+        /// The task for which it was created.
         package var task: TaskID
         package var id: String
 
@@ -117,6 +122,10 @@ package struct ContainerSight: Hashable, Sendable {
     package var pause: String?
     /// Whether it has exited, and was started before the engine or the machine last was.
     package var predatesEngine = false
+    /// Whether it has volumes without a name.
+    package var hasOwnVolumes = false
+    /// The engine's time of its last start, which tells one run from the next.
+    package var lastStart = ""
 
     package init(id: String, state: State) {
         self.id = id
@@ -151,7 +160,7 @@ extension Work.Step {
     /// Whether the step brings the task nearer to running.
     var isForward: Bool {
         switch self {
-        case .pull, .create, .start, .wire, .serve, .release, .announce: true
+        case .pull, .create, .reuse, .start, .wire, .serve, .release, .announce: true
         case .look, .drain, .stop, .unwire, .removeContainer, .removeFiles: false
         }
     }

@@ -123,15 +123,11 @@ final class ContainerRoutes: Sendable {
             if let reply = try await standalone?.start(container, request) { return reply }
             return try await start(container, request, proxy)
         case .container(let name, .stop), .container(let name, .remove):
-            // podman has no event before the exit.
-            if let agent = swarm.parts?.agent, agent.engine?.isPodman == true,
-                let task = await proxy.inspect(name).flatMap(swarm.containers.task)
-            {
-                agent.noteStop(of: task.id, .stopped)
-            }
+            await noteStop(of: name, by: ContainerSignal("TERM"), proxy)
             return await standalone?.change(name, request, isRenaming: false)
         case .container(let id, .kill):
             try await ReplicaRoutes(swarm: swarm, proxy: proxy).checkSignal(request, for: id)
+            await noteStop(of: id, by: ContainerSignal(of: request.docker), proxy)
             return nil
         case .container(let name, .rename):
             return await standalone?.change(name, request, isRenaming: true)
@@ -141,6 +137,16 @@ final class ContainerRoutes: Sendable {
             return try await standalone?.connect(name, body, isConnecting: isConnecting)
         default: return nil
         }
+    }
+
+    /// Tells the agent of a stop; podman's events do not.
+    private func noteStop(of name: String, by signal: ContainerSignal, _ proxy: EngineProxy) async {
+        guard let agent = swarm.parts?.agent, agent.engine?.isPodman == true,
+            let container = await proxy.inspect(name),
+            let task = swarm.containers.task(of: container),
+            signal.isStop || signal.isStopSignal(of: container)
+        else { return }
+        agent.noteStop(of: task.id, .stopped)
     }
 
     /// `docker start` and `docker restart` of a task, or of a container whose swarm network is gone.
@@ -177,6 +183,7 @@ final class ContainerRoutes: Sendable {
         _ proxy: EngineProxy
     ) async throws(DockerFault) -> DockerReply {
         var list = try ContainerList(request.docker)
+        list.findContainers(of: swarm.containers.assignment)
         let replicas = ReplicaRoutes(swarm: swarm, proxy: proxy)
         let slots = list.asksForReplicas ? replicas.slots : nil
         if list.asksForReplicas { list.include(replicas.local(among: slots?.all)) }

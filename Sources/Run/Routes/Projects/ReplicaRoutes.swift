@@ -1,3 +1,4 @@
+import Agent
 import DockerWire
 import JSONWire
 import Node
@@ -71,11 +72,7 @@ struct ReplicaRoutes {
         else {
             throw DockerFault(503, "the container engine does not show \(name); try again")
         }
-        // podman has a number here.
-        let stop = container["Config"]?["StopSignal"]
-        if ContainerSignal(of: request.docker).isStopSignal(
-            stop?.stringValue ?? stop?.intValue.map { "\($0)" } ?? ""
-        ) {
+        if ContainerSignal(of: request.docker).isStopSignal(of: container) {
             throw DockerFault(refusing: "kill", of: name, task.template.value.serviceAnnotations)
         }
     }

@@ -70,18 +70,13 @@ struct SlotRoutes {
                     ?? "\(slot.name) is not running; see 'docker service ps \(slot.service.name)'"
             )
         }
-        if action == .copyIn, !task.isLive,
-            case let path = (request.query.first { $0.name == "path" }?.value ?? "") + "/",
-            !slot.mounts.contains(where: { $0.kind != .tmpfs && path.hasPrefix($0.target + "/") })
-        {
-            throw DockerFault(
-                409,
-                "\(slot.name) is not running, and its next container would lack the copy; copy into a volume, or run 'waggle project start' first"
-            )
-        }
         // Compose asks for the lines since a start, of which the managers have heard a moment later.
-        if action == .logs, (try? request.docker.time("since")) == entry.startedAt {
+        if action == .logs, (try? request.docker.time("since")) == entry.startedAt,
+            case let start = ContainerRun(of: task, in: state).start,
+            start != nil || task.origin == nil
+        {
             request.query.removeAll { $0.name == "since" }
+            if let start { request.query.append(("since", start.queryText)) }
         }
         do throws(DockerFault) {
             if let node = entry.lostNode {

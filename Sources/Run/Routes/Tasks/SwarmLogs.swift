@@ -12,7 +12,8 @@ import Waiting
 
 /// The output of a service's or a task's containers on all nodes, as one stream.
 ///
-/// While a client follows a service, its new tasks join the stream.
+/// While a client follows a service, its new tasks join the stream. A container's whole log belongs to
+/// its newest task, or lines would repeat.
 struct SwarmLogs: Sendable {
     /// What waits of each task's log while the client does not read.
     private static let backlogBytes = 512 << 10
@@ -42,9 +43,12 @@ struct SwarmLogs: Sendable {
         await withDiscardingTaskGroup { copies in
             var (known, isNew) = (Set<TaskID>(), false)
             for await state in manager.states() {
-                for task in tasks(in: state) where known.insert(task.id).inserted {
-                    let follower = LogFollower(request, of: task, isNew: isNew, at: .now)
-                    copies.addTask {
+                for found in tasks(in: state) where known.insert(found.containerTask).inserted {
+                    let run = ContainerRun(of: found, in: state)
+                    let task = isOfService ? run.newest : found
+                    var follower = LogFollower(request, of: task, isNew: isNew, at: .now)
+                    if !isOfService { follower.cut(to: run) }
+                    copies.addTask { [follower] in
                         output.addBacklog(Self.backlogBytes)
                         await copy(task, follower, to: outbox)
                         output.addBacklog(-Self.backlogBytes)
@@ -57,6 +61,8 @@ struct SwarmLogs: Sendable {
             copies.cancelAll()
         }
     }
+
+    private var isOfService: Bool { if case .service = request.source { true } else { false } }
 
     /// The tasks that have a container.
     private func tasks(in state: ClusterState) -> [SwarmTask] {
@@ -71,9 +77,12 @@ struct SwarmLogs: Sendable {
     /// While the client follows, asks again until it has all lines of a task that has ended.
     private func copy(_ task: SwarmTask, _ follower: LogFollower, to outbox: LogOutbox) async {
         var follower = follower
+        var task = task
         let id = task.node ?? .none
         let node = "\(id) (\(manager.state.node(id)?.hostname ?? "removed"))"
         repeat {
+            if isOfService { task = ContainerRun(of: task, in: manager.state).newest }
+            follower.follow(task)
             let hasEnded = manager.state.task(task.id)?.observed.isTerminal ?? true
             var failure: CallFailure?
             do {
@@ -83,15 +92,28 @@ struct SwarmLogs: Sendable {
                 failure = error as? CallFailure ?? .refused("\(error)")
             }
             await outbox.add(follower.end(failure, on: node, at: .now))
-            if !request.follows || hasEnded && failure == nil { return }
-        } while await canResume(task.id, after: follower.pause)
+            if !request.follows { return }
+            if hasEnded, failure == nil, await !startsAgain(after: task) { return }
+        } while await canResume(task, after: follower.pause)
     }
 
-    private func canResume(_ task: TaskID, after pause: Duration) async -> Bool {
+    /// Waits for the next task in the same container; returns false once none can come.
+    private func startsAgain(after task: SwarmTask) async -> Bool {
+        guard isOfService, task.keepsContainer else { return false }
+        for await state in manager.states() {
+            if ContainerRun(of: task, in: state).newest.id != task.id { return true }
+            if state.tasks(sharingContainerWith: task).isEmpty { break }
+        }
+        return false
+    }
+
+    private func canResume(_ task: SwarmTask, after pause: Duration) async -> Bool {
         // The state does not show a quick restart of a daemon or an engine.
         guard (try? await Task.sleep(for: pause)) != nil else { return false }
         for await state in manager.states() {
-            guard let canResume = LogFollower.canResume(task, in: state) else { break }
+            // A short history may have lost the task, but not its container.
+            let id = isOfService ? ContainerRun(of: task, in: state).newest.id : task.id
+            guard let canResume = LogFollower.canResume(id, in: state) else { break }
             if canResume { return true }
         }
         return false

@@ -11,7 +11,7 @@ package struct ContainerSignal: Hashable, Sendable {
     private let name: String
 
     /// Takes `HUP`, `sighup` or `1`; the engine refuses what is no signal.
-    private init(_ text: String) {
+    package init(_ text: String) {
         let number = Int(text) ?? 0
         if (1...Self.names.count).contains(number) {
             name = String(Self.names[number - 1])
@@ -22,14 +22,11 @@ package struct ContainerSignal: Hashable, Sendable {
         }
     }
 
-    /// That of a request for `kill`.
-    package init(of request: DockerRequest) {
-        let text = request.parameter("signal") ?? ""
-        self.init(text == "" ? "KILL" : text)
-    }
-
     /// Whether it is KILL.
     package var isKill: Bool { name == "KILL" }
+
+    /// Whether it asks any program to end.
+    package var isStop: Bool { ["KILL", "TERM", "INT"].contains(name) }
 
     /// Whether it is the one that stops a container with this `StopSignal`.
     package func isStopSignal(_ text: String) -> Bool { self == Self(text == "" ? "TERM" : text) }
