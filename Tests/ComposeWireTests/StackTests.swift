@@ -141,12 +141,12 @@ final class StackTests {
 
     @Test("what is true of every service is one note without names")
     func commonNotes() throws {
-        for name in ["db", "web"] { try add(name, #""cpu_shares": 512"#) }
+        for name in ["db", "web"] { try add(name, #""cpu_shares": 512, "scale": 2"#) }
         #expect(stack.remarks.map(\.subject) == ["all services"])
-        #expect(stack.differences.count == 2 && !stack.differences.joined().contains("web"))
+        #expect(stack.differences.count == 1 && !stack.differences.joined().contains("web"))
         try add("job", #""restart": "no""#)
         #expect(stack.remarks.map(\.subject) == ["service db", "service web"])
-        #expect(stack.differences.map { $0.hasPrefix("db, web: ") } == [false, true])
+        #expect(stack.differences.map { $0.hasPrefix("db, web: ") } == [true])
     }
 
     /// Copies of a document, in each of which one value is changed.

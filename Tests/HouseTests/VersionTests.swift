@@ -5,7 +5,8 @@ struct VersionTests {
     /// The code that `apply` reaches, which has to replay every release's log.
     private static let replaying: Set<String> = [
         "BuildTable", "ClusterState+Applying", "ClusterState+Cluster", "ClusterState+DataPlaces",
-        "ClusterState+EarlierPins", "ClusterState+HomeChanges", "ClusterState+Homes",
+        "ClusterState+EarlierPins", "ClusterState+Folders", "ClusterState+RestartPolicies",
+        "VolumeUser", "ClusterState+HomeChanges", "ClusterState+Homes",
         "ClusterState+Importing", "ClusterState+LeavingEnded", "ClusterState+Moves",
         "ClusterState+Nodes", "ClusterState+OneOffs", "ClusterState+PreviousSpec",
         "ClusterState+Services", "ClusterState+SplitVolumes", "ClusterState+TakeOvers",
@@ -13,6 +14,11 @@ struct VersionTests {
         "ClusterState+VolumeUses", "ClusterState+Writers", "EndedCommand", "HeldUpdate",
         "ImageBuild", "PlacementFilter", "PlacementNeeds", "ProjectVolume", "ServiceHistory",
         "ServiceMemory", "SwarmCalendar", "TakeOver", "VolumeChange", "VolumePin", "VolumeProjects",
+    ]
+
+    /// The code that treats the rules and the nodes of 0.4.0 as they were; it goes when the floor rises.
+    private static let upgrading: Set<String> = [
+        "Dispatch+Requests", "ServicePlan+Containers", "VolumeSurveyor", "UpgradeHold",
     ]
 
     /// The names of the files that compare the rules or a node's level.
@@ -30,11 +36,11 @@ struct VersionTests {
         )
     }
 
-    @Test("only `UpgradeHold` and the code of `apply` compare with a version")
+    @Test("only the code of `apply` and of the last upgrade compares with a version")
     func sources() {
         let found = comparing(in: Repository.sources)
         #expect(
-            found.symmetricDifference(Self.replaying) == ["UpgradeHold"],
+            found.symmetricDifference(Self.replaying) == Self.upgrading,
             "assume the floor's rules and level"
         )
     }

@@ -134,7 +134,7 @@ struct ManagersTests {
         }
     }
 
-    @Test("nodes read each other's gossip while each leader replaces its keys and is killed")
+    @Test("nodes read each other's gossip while each new leader replaces their old keys")
     func keys() throws {
         for seed: UInt64 in Seeds.of(1...3) {
             let world = world(seed, managers: 3, nodes: 5) {
@@ -142,13 +142,13 @@ struct ManagersTests {
             }
             world.begin()
             for count in 1...4 {
-                world.skip(hours: 37)
-                for _ in 0..<1_300 where world.figures["rotations"] != count {
+                world.skipToRotation()
+                world.strike(.kill, try #require(world.leadingPlace), for: 2_000)
+                #expect(world.figures["rotations", default: 0] == count - 1)
+                for _ in 0..<1_400 where world.figures["rotations"] != count {
                     world.advance(milliseconds: 50)
                 }
                 #expect(world.figures["rotations"] == count)
-                world.strike(.kill, try #require(world.leadingPlace), for: 2_000)
-                world.advance(milliseconds: 8_000)
             }
             world.recover()
             world.expectSound()

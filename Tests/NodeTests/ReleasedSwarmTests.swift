@@ -163,6 +163,8 @@ struct ReleasedSwarmTests {
                 ["ID": $0["ID"] ?? .null, "Spec": $0["Spec"] ?? .null]
             }
         )
+        // The new rules add homes and pins, and end none.
+        let homes = answers[Self.volumes]?.arrayValue ?? []
         // Its leader goes on with the tasks, for which this machine has no engine.
         let tasks = answers["v1.44/tasks"]?.arrayValue ?? []
         answers["v1.44/tasks"] = nil
@@ -177,9 +179,18 @@ struct ReleasedSwarmTests {
                 "restore", "\(Self.folder)/\(release)/backup", "--key-file", key,
             ])
             try #require(restored.status == 0, "\(restored)")
-            for route in answers.objectValue ?? []
-            where route.key.hasPrefix("v1") || route.key == Self.volumes {
+            for route in answers.objectValue ?? [] where route.key.hasPrefix("v1") {
                 let lost = losses(route.value, try await get(route.key, from: node), at: route.key)
+                #expect(lost == [])
+            }
+            let restoredHomes = try await get(Self.volumes, from: node).arrayValue ?? []
+            for var home in homes {
+                if home["pinned"] == false { home["pinned"] = nil }
+                let lost = losses(
+                    home,
+                    restoredHomes.first { $0["task"] == home["task"] },
+                    at: "home"
+                )
                 #expect(lost == [])
             }
 

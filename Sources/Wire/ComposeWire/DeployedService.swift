@@ -6,8 +6,6 @@ package struct DeployedService: Sendable {
     static let nodeLabel = ServiceLabel.projectNode
     static let folderLabel = ServiceLabel.projectFolder
     static let imageLabel = ServiceLabel.projectImage
-    /// Among the container's labels: it changes with the services whose updates restart this one.
-    static let dependenciesLabel = ServiceLabel.projectPrefix + "dependencies"
     static let stackLabel = "com.docker.stack.namespace"
 
     private let spec: JSONValue

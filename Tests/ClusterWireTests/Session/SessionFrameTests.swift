@@ -50,7 +50,8 @@ struct SessionFrameTests {
             "Config.meta", "Meta.createdAt", "Meta.updatedAt", "Meta.version",
             "Network.isPendingDelete", "Secret.meta",
             "Network.meta", "Network.reason", "SwarmTask.cause", "SwarmTask.desiredAt",
-            "SwarmTask.jobIteration", "SwarmTask.meta", "SwarmTask.reason", "SwarmTask.restarts",
+            "SwarmTask.isRepeated", "SwarmTask.jobIteration", "SwarmTask.meta", "SwarmTask.reason",
+            "SwarmTask.restarts",
             "SwarmTask.specVersion", "SwarmTask.times", "TaskSpec.forceUpdate",
             "TaskSpec.placement", "TaskSpec.resourceReferences", "TaskSpec.restart",
         ]

@@ -140,6 +140,8 @@ enum SessionSamples {
             task.volumes = [
                 VolumeClaim("data", VolumeMark(.earlier, data: 7, generation: 1), .marked)
             ]
+            task.origin = TaskID("task0")
+            task.status.container?.hasOwnVolumes = true
             change.tasks.append(task)
         }
         change.removed = [try #require(TaskID("task3"))]

@@ -59,13 +59,13 @@ enum FormatFixture {
             15: "VolumeUse", 16: "VolumeTable.Common", 17: "BuildTable",
         ]
         return format.used(
-            in: try (1...11).flatMap(snapshot)[...],
+            in: try (1...12).flatMap(snapshot)[...],
             names: names
         )
     }
 
     static func write(_ story: NewestStory) throws {
-        let folder = folder.appending(path: "11")
+        let folder = folder.appending(path: "12")
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
         try Data(story.snapshot).write(to: folder.appending(path: "snapshot.bin"))
         let lines = story.entries.map { entry in
@@ -77,7 +77,7 @@ enum FormatFixture {
     }
 
     private static func write(_ text: String, _ name: String) throws {
-        try Data(text.utf8).write(to: folder.appending(path: "11/\(name)"))
+        try Data(text.utf8).write(to: folder.appending(path: "12/\(name)"))
     }
 
     /// What a reader can check, and a digest of all bytes.

@@ -7,10 +7,10 @@ import Testing
 struct FormatTests {
     @Test(
         "the state of a cluster of each format opens and continues as its first build had it",
-        arguments: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11]
+        arguments: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12]
     )
     func opens(rules: Int) throws {
-        if FormatFixture.isWriting, rules == 11 { try FormatFixture.write(try NewestStory()) }
+        if FormatFixture.isWriting, rules == 12 { try FormatFixture.write(try NewestStory()) }
         let bytes = try FormatFixture.snapshot(rules: rules)
         let state = try StateReader.state(of: bytes)
         #expect(AllocationAudit(of: state).findings == [])
@@ -32,7 +32,7 @@ struct FormatTests {
     @Test("entries and snapshots have the fields that their rules allow")
     func fields() throws {
         let old = Set(
-            try FormatFixture.text("fields.txt", rules: 11).split(separator: "\n").map(String.init)
+            try FormatFixture.text("fields.txt", rules: 12).split(separator: "\n").map(String.init)
         )
         let new = Set(FormatFields.ofState.lines)
         // A new field needs the next `RulesVersion`: earlier builds halt at it.
@@ -45,7 +45,7 @@ struct FormatTests {
         let format = FormatFields.ofState
         var used: Set<FormatFields.Field> = []
         var kinds: Set<UInt8> = []
-        for entry in try (1...11).flatMap(FormatFixture.entries) {
+        for entry in try (1...12).flatMap(FormatFixture.entries) {
             let commands = try CommandBatch.read(entry).commands
             let isBatch = entry.starts(with: [0x08, 0xe8, 0x07])
             used.formUnion(
@@ -102,11 +102,12 @@ struct FormatTests {
         for node in try StateReader.state(of: FormatFixture.snapshot(rules: 8)).allNodes {
             walk.visit(node)
         }
-        for rules in 9...11 {
+        for rules in 9...12 {
             let project = try StateReader.state(of: FormatFixture.snapshot(rules: rules))
             for service in project.allServices { walk.visit(service) }
             for record in project.volumes.allRecords { walk.visit(record) }
             for node in project.allNodes { walk.visit(node) }
+            for task in project.allTasks { walk.visit(task) }
             walk.visit(project.volumes.common)
         }
         walk.visit(state.ipamState.memory)
@@ -174,7 +175,7 @@ struct FormatTests {
             try StateReader.state(of: snapshot.dropLast(2) + [31 << 3 | 2, 1, 0])
         }
         state = ClusterState(applied: Version(1), rules: RulesVersion(RulesVersion.newest.raw + 1))
-        #expect(throws: WireFault.version(12)) {
+        #expect(throws: WireFault.version(13)) {
             try StateReader.state(of: StateSnapshot.bytes(of: state))
         }
     }

@@ -4,7 +4,7 @@ import Raft
 import SwarmCore
 import Testing
 
-/// The log of `fixtures/cluster/11`: it continues that of `10` with moves of the volume of a project whose restore has ended.
+/// The log of `fixtures/cluster/12`: it continues that of `11` with a stack's task that keeps its container and its folder.
 struct NewestStory {
     private(set) var entries: [[UInt8]] = []
     private(set) var snapshot: [UInt8] = []
@@ -12,41 +12,30 @@ struct NewestStory {
 
     init() throws {
         var store = ClusterStore()
-        entries = try FormatFixture.entries(rules: 10)
+        entries = try FormatFixture.entries(rules: 11)
         try FormatFixture.apply(entries, to: &store)
         state = store.state
+        let node = try addNode("keeper")
+        let service = try addService()
+        try update(service, image: "wiki:2")
+        let first = try addTask("wiki1", of: service, on: node)
+
+        // The upgrade gives the running task's folder a home.
         let own = try #require(NodeID("a"))
-        let status = ManagerStatus(raftID: RaftID(1), address: "a:2377", rules: .oneShots)
-        try add(.setManager(own, status), .raiseRules(.oneShots))
-        let (old, new) = (try addNode("old"), try addNode("new"))
-        try addService("db", on: old, until: .running)
-        try addService("restore", on: old, until: .failed)
+        let status = ManagerStatus(raftID: RaftID(1), address: "a:2377", rules: .keptData)
+        try add(.setManager(own, status), .raiseRules(.keptData))
+        try answer(isLocal: true, from: node)
 
-        // The restore gets the new folder, and keeps its ended task.
-        var takeOver = TakeOver()
-        takeOver.stack = "shed"
-        takeOver.oldNode = "\(old)"
-        takeOver.folder = "/2"
-        takeOver.services = ["shed_restore"]
-        try add(
-            .changeVolumes(takeOver.change(to: old, id: 1)),
-            .changeVolumes(VolumeChange(.finish, id: 1))
-        )
-
-        // The database loses its tie, and the restore stays behind.
-        var begin = VolumeChange(
-            .begin,
-            ServiceSlot(service: "shed_db", slot: 1),
-            node: new,
-            id: 2
-        )
-        begin.endedServices = ["shed_restore"]
-        try add(.changeVolumes(begin))
+        // After a minute, the version has worked.
+        for _ in 0..<30 { try add(.changeVolumes(VolumeChange(.surveyed))) }
+        var end = TaskStatus(state: .failed)
+        end.container = ContainerStatus()
+        end.container?.hasOwnVolumes = true
+        try add(.report(first, node, end), .repeatTask(first))
+        _ = try addTask("wiki2", of: service, on: node, origin: first)
         snapshot = StateSnapshot.bytes(of: state)
-        try add(
-            .changeVolumes(VolumeChange(.install, id: 2)),
-            .changeVolumes(VolumeChange(.finish, id: 2))
-        )
+        try answer(isLocal: false, from: node)
+        try update(service, image: "wiki:3")
     }
 
     private mutating func addNode(_ name: String) throws -> NodeID {
@@ -54,7 +43,7 @@ struct NewestStory {
         var description = NodeDescription()
         description.hostname = name
         description.engine = NodeDescription.Engine()
-        description.level = .resets
+        description.level = .keptData
         var status = Node.Status()
         status.state = .ready
         try add(
@@ -65,38 +54,51 @@ struct NewestStory {
         return id
     }
 
-    private mutating func addService(_ name: String, on node: NodeID, until end: TaskState) throws {
+    private static func spec(image: String) -> ServiceSpec {
         var (spec, container, mount) = (ServiceSpec(), ContainerSpec(), Mount())
-        (mount.kind, mount.source, mount.target) = (.volume, "shed_data", "/data")
-        container.image = "\(name):1"
+        (mount.kind, mount.source, mount.target) = (.bind, "/srv/pages", "/pages")
+        container.image = image
         container.mounts = [mount]
-        spec.annotations = Annotations(
-            name: "shed_\(name)",
-            labels: [
-                ServiceLabel.stack: "shed", ServiceLabel.projectNode: "\(node)",
-                ServiceLabel.projectFolder: "/1", ServiceLabel.volumes: "pinned",
-            ]
-        )
-        spec.annotations.labels[ServiceLabel.projectFollows] = end == .running ? "true" : nil
+        spec.annotations.name = "pages"
         spec.mode = .replicated(replicas: 1)
         spec.task.runtime = .container(container)
-        spec.task.restart = RestartPolicy()
-        spec.task.restart?.condition = .none
-        spec.task.placement = Placement()
-        spec.task.placement?.constraints = ["node.id==\(node)"]
-        let id = try #require(ServiceID("shed\(name)"))
-        try add(.createService(id, spec))
-        var task = NewTask(
-            id: try #require(TaskID("\(id)1")),
-            service: id,
-            specVersion: state.applied
-        )
+        return spec
+    }
+
+    private mutating func addService() throws -> ServiceID {
+        let id = try #require(ServiceID("pages"))
+        try add(.createService(id, Self.spec(image: "wiki:1")))
+        return id
+    }
+
+    private mutating func update(_ id: ServiceID, image: String) throws {
+        let version = try #require(state.service(id)).meta.version
+        try add(.updateService(id, version, Self.spec(image: image)))
+    }
+
+    private mutating func addTask(
+        _ name: String,
+        of service: ServiceID,
+        on node: NodeID,
+        origin: TaskID? = nil
+    ) throws -> TaskID {
+        let version = try #require(state.service(service)).specVersion
+        var task = NewTask(id: try #require(TaskID(name)), service: service, specVersion: version)
         task.slot = 1
+        task.origin = origin
         try add(
             .createTask(task),
             .assign(task.id, node, []),
-            .report(task.id, node, TaskStatus(state: end))
+            .report(task.id, node, TaskStatus(state: .running))
         )
+        return task.id
+    }
+
+    private mutating func answer(isLocal: Bool, from node: NodeID) throws {
+        var change = VolumeChange(.report, node: node)
+        let found = VolumeSighting(folder: "/srv/pages", isLocal: isLocal)
+        change.reports = [VolumeReport(found.name, asked: nil, found: found)]
+        try add(.changeVolumes(change))
     }
 
     private mutating func add(_ commands: Command...) throws {

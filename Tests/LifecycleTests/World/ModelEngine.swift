@@ -3,12 +3,14 @@ import SwarmCore
 /// The containers of one machine, with the events that a container engine sends.
 struct ModelEngine {
     struct Container {
-        let task: TaskID
+        /// The task in its labels, and the one that has it now.
+        let first: TaskID
+        var task: TaskID
         let id: String
         var state = ContainerSight.State.created
 
         var sight: ContainerSight { ContainerSight(id: id, state: state) }
-        var listed: Work.ListedContainer { Work.ListedContainer(task: task, id: id) }
+        var listed: Work.ListedContainer { Work.ListedContainer(task: first, id: id) }
         var isRunning: Bool { sight.pid != nil }
     }
 
@@ -46,8 +48,8 @@ struct ModelEngine {
 
     /// The command of a task exits.
     mutating func complete(_ task: SwarmTask, code: Int32 = 0) {
-        guard containers[task.displayName]?.isRunning == true else { return }
-        set(task.displayName, .exited(code: code, cause: ""))
+        guard running.contains(task.id) else { return }
+        set(task.engineName, .exited(code: code, cause: ""))
     }
 
     mutating func perform(_ step: Work.Step, _ id: TaskID, _ task: SwarmTask?) -> Work.StepEnd {
@@ -57,14 +59,24 @@ struct ModelEngine {
             return .container(sight)
         case .create:
             guard let task else { return .failed(Work.Failure(.final, "the task was deleted")) }
-            create(task.displayName, id)
-            return .container(containers[task.displayName]?.sight)
+            create(task.engineName, for: task)
+            return .container(containers[task.engineName]?.sight)
+        case .reuse(let container):
+            guard let name = name(of: container), let old = containers[name] else {
+                return .container(nil)
+            }
+            if old.task != id {
+                if old.isRunning { problem = problem ?? "\(id) takes \(name), which runs" }
+                containers[name]?.task = id
+                containers[name]?.state = .created
+            }
+            return .container(containers[name]?.sight)
         case .start(let container): return start(container)
         case .stop(let container, _):
             guard let name = name(of: container) else { return .container(nil) }
             if containers[name]?.isRunning == true { set(name, .exited(code: 143, cause: "")) }
             return .container(containers[name]?.sight)
-        case .removeContainer(let container):
+        case .removeContainer(let container, _):
             if let name = name(of: container), let old = containers.removeValue(forKey: name) {
                 events.append(.seen(old.listed, nil))
             }
@@ -73,13 +85,13 @@ struct ModelEngine {
         return .done
     }
 
-    private mutating func create(_ name: String, _ task: TaskID) {
+    private mutating func create(_ name: String, for task: SwarmTask) {
         if containers[name] != nil { return }
-        if containers.values.contains(where: { $0.task == task }) {
-            problem = problem ?? "task \(task) has two containers"
+        if containers.values.contains(where: { $0.task == task.id }) {
+            problem = problem ?? "task \(task.id) has two containers"
         }
         count += 1
-        let container = Container(task: task, id: "c\(count)")
+        let container = Container(first: task.containerTask, task: task.id, id: "c\(count)")
         containers[name] = container
         events.append(.appeared(container.listed))
     }

@@ -6,6 +6,7 @@ import SwarmCore
 extension SwarmWorld {
     /// Checks a task that has just started.
     func checkStory(of task: SwarmTask, on machine: SwarmMachine) {
+        if plan.story == .defaults { return checkDefaults(of: task, on: machine) }
         guard let mount = task.mounts.first, !mount.isReadOnly, task.slot <= 1 else { return }
         let name = mount.source
         let rows = machine.engine.volumes.all[name]?.rows ?? []

@@ -71,6 +71,8 @@ enum SwarmDefect {
     case joinAfterLeave
     /// A node starts a task whatever its volumes' marks say.
     case uncheckedStart
+    /// Volumes and folders are not pinned by default, as in 0.4.0.
+    case failoverByDefault
     /// A move does not compare the checksums.
     case uncheckedCopy
     /// A move does not ask whether its source has changed after the copy.

@@ -25,12 +25,13 @@ extension SwarmWorld {
         return (keys, 3)
     }
 
-    /// Lets hours of the swarm's time pass at once, by a write that the leader takes its time from.
-    func skip(hours: Int64) {
+    /// Lets the swarm's time pass until the keys are nearly old, by a write that the leader takes its time from.
+    func skipToRotation() {
         guard let place = leadingPlace, let node = machines[place].node.flatMap(state.node) else {
             return
         }
-        logs.timeShift = .seconds(hours * 3_600)
+        let due = (state.cluster?.value.keysRotatedAt ?? .zero).advanced(by: 12 * 3_600 - 5)
+        logs.timeShift = due.duration(since: time(at: managers[place]))
         submit([node.update(role: .manager)], through: managers[place])
         logs.timeShift = .zero
         advance(milliseconds: 1_000)

@@ -15,6 +15,8 @@ enum DataStory: CaseIterable {
     case absences
     /// Stacks have two new volumes, and a service that mounts both.
     case groups
+    /// Stacks without a label write to volumes and folders, and are updated, scaled and drained.
+    case defaults
     /// The owners of a Compose project do every `ProjectOperation`.
     case project
 }
@@ -36,13 +38,13 @@ extension SwarmWorld {
         state.allServices.filter { $0.name.hasPrefix("db") && !$0.isPendingDelete }
     }
 
-    private func inStack(_ spec: ServiceSpec, _ stack: String = "shop") -> ServiceSpec {
+    func inStack(_ spec: ServiceSpec, _ stack: String = "shop") -> ServiceSpec {
         var spec = spec
         spec.annotations.labels["com.docker.stack.namespace"] = stack
         return spec
     }
 
-    private func creating(_ spec: ServiceSpec) -> Command { .createService(ids.next(), spec) }
+    func creating(_ spec: ServiceSpec) -> Command { .createService(ids.next(), spec) }
 
     private func keeping(_ service: Service) -> Command {
         .updateService(service.id, service.meta.version, service.spec)
@@ -90,13 +92,13 @@ extension SwarmWorld {
             let first = database(isGlobal: generator.isLucky(percent: 50), isPinned: isLucky)
             submit([first, sharer("web"), sharer("worker")].map(creating))
         case .pins:
-            if isLucky { submit([.changeVolumes(VolumeChange(.pinByDefault))]) }
             submit([creating(database(isGlobal: false, isPinned: !isLucky))])
             later(5_000) { $0.submit([$0.creating($0.spec("reader", reads: ["data"]))]) }
         case .clones:
             var first = database(isGlobal: false, isPinned: true)
             first.task.placement?.constraints = (1...3).map { "node.hostname!=node-\($0)" }
             submit([creating(first)])
+        case .defaults: deployDefaults()
         case .project:
             deployProject()
             advance(milliseconds: 5_000)
@@ -120,11 +122,12 @@ extension SwarmWorld {
         case .clones: clone()
         case .absences: createBesideAbsence(of: place)
         case .groups: deployGroup()
+        case .defaults: changeDefaults(orDrain: place)
         case .project, nil: break
         }
     }
 
-    private func drain(_ place: Int) {
+    func drain(_ place: Int) {
         machines[place].node.flatMap(state.node).map { set(.drain, of: $0) }
     }
 
@@ -240,6 +243,7 @@ extension SwarmWorld {
                 figures["second writers", default: 0] += 1
                 return submit([.removeService(other.id)])
             }
+            if plan.story == .defaults { followDefaultsAdvice(for: task) }
             if plan.story == .pins, task.problem.contains("has data on"),
                 let place = holder(of: "data")
             {

@@ -46,7 +46,7 @@ struct TaskDrainTests {
 
     @Test(
         "a wrong duration is not read",
-        arguments: ["", "5", "s", "-1s", "1m-70s", "2h", "1e9s", "5 s", "1d"]
+        arguments: ["", "1m5", "s", "-1s", "1m-70s", "2h", "1e9s", "5 s", "1d"]
     )
     func wrong(text: String) { #expect(TaskDrain.milliseconds(in: text) == nil) }
 }

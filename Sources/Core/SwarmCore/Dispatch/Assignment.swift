@@ -21,6 +21,9 @@ package struct Assignment: Sendable {
     /// The limits of the tasks' own ports; only the node keeps them.
     package private(set) var hostLimits: [TaskPortLimit] = []
 
+    /// The tasks with an `origin`, by that origin.
+    private var successors: [TaskID: [TaskID]] = [:]
+
     /// The milliseconds of each `TaskDrain`.
     fileprivate var drainTimes: SortedMap<TaskID, UInt64> = SortedMap()
 
@@ -71,6 +74,11 @@ package struct Assignment: Sendable {
     package var allTasks: [SwarmTask] { tasks.map(\.value) }
     package var allNetworks: [Network] { networks.map(\.value) }
 
+    /// The tasks of the container that was created for this one.
+    package func tasks(inContainerOf first: TaskID) -> [SwarmTask] {
+        ([first] + (successors[first] ?? [])).compactMap { tasks[$0] }
+    }
+
     /// Takes up what the node itself has reported, which managers do not send back.
     package mutating func note(_ reports: [TaskStatusReport]) {
         var hasStarted = false
@@ -116,7 +124,9 @@ package struct Assignment: Sendable {
         var usedNetworks: SortedSet<NetworkID> = SortedSet()
         if let mesh { usedNetworks.insert(mesh.network) }
         var usedServices: SortedSet<ServiceID> = SortedSet()
-        for (_, task) in tasks {
+        successors = [:]
+        for (id, task) in tasks {
+            if let origin = task.origin { successors[origin, default: []].append(id) }
             for attachment in task.attachments { usedNetworks.insert(attachment.network) }
             if let service = task.service { usedServices.insert(service) }
         }

@@ -228,7 +228,10 @@ extension Dispatch {
             guard let task = state.find(report.task), task.value.node == node,
                 report.status.state >= task.value.observed
             else { return nil }
-            return .report(report.task, node, report.status.clipped)
+            var status = report.status.clipped
+            // A manager of the previous release would halt at it.
+            if state.rulesVersion < .keptData { status.container?.hasOwnVolumes = false }
+            return .report(report.task, node, status)
         }
         if commands.isEmpty { return put(.send(id, .reported(number))) }
         queue.add(.report(node), commands, .reported(number), on: id)

@@ -34,6 +34,8 @@ extension NodeSession {
         case prefer(String)
         /// The node leaves the swarm.
         case leave
+        /// The daemon stops; the session ends once the manager has read everything.
+        case close
     }
 
     package enum Output: Sendable {

@@ -128,6 +128,7 @@ package struct NodeSession: ~Copyable, Engine {
             if phase != .away { put(.close) }
             search.prefer(manager)
             leave(until: now)
+        case .close: end()
         case .leave:
             if case .open = phase { put(.send(.leave)) }
             end()

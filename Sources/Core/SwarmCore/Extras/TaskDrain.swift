@@ -17,7 +17,7 @@ package struct TaskDrain: Hashable, Sendable {
 
     /// Reads a duration of up to an hour, such as `1m30s`.
     package static func milliseconds(in text: String) -> UInt64? {
-        guard let duration = Duration(go: text), (.zero...durationMax).contains(duration) else {
+        guard let duration = Duration(typed: text), (.zero...durationMax).contains(duration) else {
             return nil
         }
         return UInt64(duration / .milliseconds(1))

@@ -88,10 +88,16 @@ extension Shortfalls {
         let isRolledBack = [.rollbackStarted, .rollbackCompleted].contains(
             service.updateStatus?.state
         )
-        guard service.spec.annotations.isProject, !isRolledBack || service.previousSpec == nil,
-            status.pausedTask == nil
-        else { return nil }
+        guard !isRolledBack || service.previousSpec == nil, status.pausedTask == nil else {
+            return nil
+        }
         let logs = "see 'docker service logs \(service.name)'"
+        guard service.spec.annotations.isProject else {
+            guard isRolledBack, let why = service.updateStatus?.message else { return nil }
+            let fix =
+                "\(logs), then deploy a correction; to stay with this version, run 'docker service update \(service.name)'"
+            return Lack("it was rolled back", Trouble(.update, why, fix: fix))
+        }
         let rollout = Rollout(status, &self)
         if rollout.startingSeconds > service.spec.checkSeconds + Deploy.graceSeconds {
             let text =

@@ -155,10 +155,16 @@ struct Shortfalls {
             return status.isLooping(slot, at: start) ? status.failure(in: slot) : nil
         case .unhealthy: return Trouble(.unhealthy, slot.problem)
         case .lost:
-            guard !status.rule.isJob, isLong(since: slot.since) else { return nil }
+            guard !status.rule.isJob || task.isOnlyRun, isLong(since: slot.since) else {
+                return nil
+            }
+            let own = service.spec.annotations
+            let start =
+                "start that node; to run the command again, run 'waggle project start -p \(own.stack) \(own.composeName)'"
             return Trouble(
                 .node,
-                "\(state.hostname(of: slot.place.node ?? task.node ?? .none)) is down"
+                "\(state.hostname(of: slot.place.node ?? task.node ?? .none)) is down",
+                fix: task.isOnlyRun && !status.isByNode ? start : nil
             )
         // A job's failure is that of its run.
         case .failed: return !status.rule.isJob && isShort ? Trouble(.stopped, slot.problem) : nil
@@ -208,8 +214,10 @@ struct Shortfalls {
             // The update pauses if the copy takes too long.
             return build.isProgress ? nil : Trouble(.node, build.text)
         }
+        let awaited: Shortfall.Kind =
+            status.volumeUses(of: task).isEmpty && task.origin != nil ? .node : .data
         return Trouble(
-            slot.status == .waiting(.data) ? .data : .unplaced,
+            slot.status == .waiting(.data) ? awaited : .unplaced,
             status.reason(of: slot)?.text ?? ""
         )
     }
@@ -247,7 +255,7 @@ extension ServiceStatus {
             .paused,
             "a task is paused",
             fix:
-                "run 'docker unpause \(task.displayName)' on \(state.hostname(of: task.node ?? .none))"
+                "run 'docker unpause \(task.engineName)' on \(state.hostname(of: task.node ?? .none))"
         )
     }
 

@@ -58,7 +58,7 @@ package enum SlotStatus: Hashable, Sendable {
         guard task.isLive else {
             let isByItself = task.hasEndedByItself && task.outsideStop == nil
             self =
-                task.observed == .orphaned
+                task.observed == .orphaned && !task.hasEndedByItself
                 ? .lost : !isByItself ? .stopped : task.observed == .complete ? .completed : .failed
             return
         }

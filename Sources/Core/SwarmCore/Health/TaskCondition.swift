@@ -49,6 +49,15 @@ extension SwarmTask {
     /// The error of a task while `docker pause` holds it.
     static let paused = "its container is paused"
 
+    /// The message of a task whose program has started, also after it has failed.
+    static let started = "started"
+
+    /// Whether it has ended with an error before its program ran.
+    var hasFailedToStart: Bool {
+        [.rejected, .failed].contains(observed) && !hasRun && status.message != Self.started
+            && outsideStop == nil
+    }
+
     /// Whether its container is unhealthy, and goes on running.
     var isKeptUnhealthy: Bool { isLive && TaskCondition(status) == .unhealthy }
 }

@@ -21,6 +21,8 @@ package enum Command: Hashable, Sendable {
     case finishDeploy(ServiceID, restarts: Bool)
     /// A stopped service keeps its spec and its ended tasks, and gets no new ones.
     case setStopped(ServiceID, Bool)
+    /// A user asks for a successor of a task that has ended, whatever its restart policy says.
+    case repeatTask(TaskID)
     /// Until its next update, the service does not wait for the services with these names.
     case skipOrder(ServiceID, [String])
     /// Whether to spread the service's tasks over the nodes again. The leader clears the request
@@ -126,8 +128,10 @@ package struct RulesVersion: Hashable, Comparable, Sendable {
     package static let stops = RulesVersion(10)
     /// A take-over repeats no command that has ended, and such a command keeps no volume from moving.
     package static let oneShots = RulesVersion(11)
+    /// Tasks keep their containers and stay with their data, and a rollback passes over broken versions.
+    package static let keptData = RulesVersion(12)
     /// The newest version that this build knows.
-    package static let newest = RulesVersion(11)
+    package static let newest = keptData
 
     package static func < (left: RulesVersion, right: RulesVersion) -> Bool { left.raw < right.raw }
 }
@@ -196,6 +200,8 @@ package struct NewTask: Hashable, Sendable {
     package var restarts: UInt32 = 0
     /// An earlier task of the service, whose spec it gets instead.
     package var original: TaskID?
+    /// See `SwarmTask.origin`.
+    package var origin: TaskID?
 
     package init(id: TaskID, service: ServiceID, specVersion: Version) {
         self.id = id

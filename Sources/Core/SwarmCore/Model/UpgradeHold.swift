@@ -74,7 +74,11 @@ extension NodeLevel {
 
 extension ClusterState {
     /// A state without objects, as a swarm that this build creates begins.
-    package static var new: ClusterState { ClusterState(applied: .zero, rules: .newest) }
+    package static var new: ClusterState {
+        var state = ClusterState(applied: .zero, rules: .newest)
+        state.volumes.common.isPinnedByDefault = true
+        return state
+    }
 
     /// Whether a manager may be too old for what this build proposes.
     package var hasOutdatedRules: Bool { rulesVersion < .floor }
@@ -91,6 +95,9 @@ extension ClusterState {
 extension Node {
     /// Whether it has described itself, and knows all calls of the previous release.
     package var takesCalls: Bool { level >= .floor }
+
+    /// Whether managers can watch its queries.
+    package var tellsQueries: Bool { level >= .keptData }
 
     /// A node that has not described itself yet is not outdated.
     var isOutdated: Bool { description != nil && !takesCalls }

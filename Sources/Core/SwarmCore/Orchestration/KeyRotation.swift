@@ -20,8 +20,8 @@ struct KeyRotation: Sendable {
     private static let removalPause = Duration.seconds(10)
     private static let keyBytes = 16
 
-    /// When the leader's term began; it moves with a jump of the clock.
-    var begin: Timestamp
+    /// When the leader's term began.
+    private let begin: Timestamp
     /// Bytes for new keys that no key has yet.
     private var fresh: [UInt8] = []
     /// The clock of the keys that were proposed with these bytes.

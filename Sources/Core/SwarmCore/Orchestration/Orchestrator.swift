@@ -252,6 +252,7 @@ extension SwarmTask {
     /// Most reports of a task on its way to its desired state do not.
     func differs(from old: SwarmTask) -> Bool {
         if desired != old.desired || isLive != old.isLive { return true }
+        if isRepeated != old.isRepeated { return true }
         // A successor, or a task that may not fit, must be followed through each state.
         if cause != .wanted { return observed != old.observed || reason?.code != old.reason?.code }
         return observed == .running && old.observed != .running

@@ -6,6 +6,8 @@
 /// within it.
 struct RestartRule: Sendable {
     static let delayDefault = Duration.seconds(5)
+    /// That of a project, as under Compose.
+    private static let projectDelay = Duration.milliseconds(100)
     /// The limit of the doubled delay.
     ///
     /// A longer delay in the policy stays as it is. It is short because many stacks wait for their
@@ -25,10 +27,13 @@ struct RestartRule: Sendable {
 
     let policy: RestartPolicy
     let isJob: Bool
+    /// Whether it is a project's service that sets no delay.
+    private let startsQuickly: Bool
 
     init(_ spec: ServiceSpec) {
         policy = spec.task.restart ?? RestartPolicy()
         isJob = spec.mode?.isJob ?? false
+        startsQuickly = policy.delay == nil && spec.annotations.isProject
     }
 
     /// The earliest start of the task, after the restart delay.
@@ -56,10 +61,10 @@ struct RestartRule: Sendable {
 
     private func delay(after restarts: UInt32, _ cause: TaskCause) -> Duration {
         if restarts == 0 { return .zero }
-        let base = policy.delay ?? Self.delayDefault
+        let base = startsQuickly ? Self.projectDelay : policy.delay ?? Self.delayDefault
         if restarts == 1 { return base }
-        var delay = max(base, Self.delayMin)
-        if cause == .ended { return delay }
+        if cause == .ended { return max(base, Self.delayMin) }
+        var delay = startsQuickly ? base : max(base, Self.delayMin)
         let limit = max(base, Self.delayMax)
         for _ in 1..<min(restarts, 32) where delay < limit { delay = delay * 2 }
         return min(delay, limit)
@@ -67,6 +72,7 @@ struct RestartRule: Sendable {
 
     /// Decides what follows the last task of a slot, which has ended by itself.
     func verdict(after task: Shared<SwarmTask>, in place: TaskSlot) -> Verdict {
+        if task.value.isRepeated { return .again(at: .zero, restarts: 0, .wanted) }
         switch policy.condition {
         case .none: return .never(isGivenUp: false)
         case .onFailure where task.value.observed == .complete: return .never(isGivenUp: false)

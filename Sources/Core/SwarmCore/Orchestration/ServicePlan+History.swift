@@ -4,13 +4,15 @@ extension ServicePlan {
     /// running task.
     ///
     /// Keeps the tasks that plans depend on: the last one and the attempts before it, which decide
-    /// on a restart, the first one of an update, and the last one that ran before a held update.
+    /// on a restart, the first one of an update, the last one that ran before a held update, and the
+    /// one whose container the next task starts.
     mutating func trim(_ place: TaskSlot) {
         let limit = state.cluster?.value.spec.taskHistoryMax ?? ClusterSpec().taskHistoryMax
         guard limit >= 0, place.tasks.count > limit else { return }
         let lastRun = progress.isHeld ? place.lastRun : nil
         let kept =
-            rule.attempts(in: place) + [firstOfUpdate(place)?.id, lastRun?.id].compactMap { $0 }
+            rule.attempts(in: place)
+            + [firstOfUpdate(place), lastRun, place.containerKeeper].compactMap { $0?.id }
         var surplus = place.tasks.count - Int(clamping: limit)
         for task in place.tasks.dropLast() where surplus > 0 && !isFull {
             let isOver = task.value.desired >= .shutdown || task.value.observed == .complete

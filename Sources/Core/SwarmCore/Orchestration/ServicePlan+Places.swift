@@ -75,6 +75,7 @@ extension ServicePlan {
         switch rule.verdict(after: last, in: place) {
         case .again(let due, let restarts, let cause):
             guard due <= time else { return wait(until: due) }
+            if cause == .wanted { return create(place, cause) }
             create(place, cause, restarts: isSame ? restarts : 1, desired: .ready)
         case .never(let isGivenUp): if isSame, isGivenUp { givenUp.append(place) }
         }
@@ -174,7 +175,8 @@ extension ServicePlan {
         let start = rule.start(of: target)
         guard start <= time else { return wait(until: start) }
         let isLost = serving.allSatisfy { self.isLost($0) }
-        if !isLost, startsFirst(cause) {
+        // Two tasks cannot run in one container.
+        if !isLost, startsFirst(cause), target.value.origin == nil {
             if target.value.desired < goal, !isUnprepared(target) {
                 propose(.setDesired(target.id, goal))
             }

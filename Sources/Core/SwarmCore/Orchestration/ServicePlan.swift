@@ -140,6 +140,7 @@ struct ServicePlan {
         task.jobIteration = rule.isJob ? service.jobStatus?.iteration ?? .zero : nil
         task.cause = cause
         task.restarts = restarts
+        task.origin = origin(in: place, cause)
         propose(.createTask(task))
     }
 
@@ -190,9 +191,9 @@ struct ServicePlan {
     /// Why an active task must be replaced; nil if it may stay.
     mutating func flaw(of task: Shared<SwarmTask>) -> TaskCause? {
         if let node = task.value.node, let flaw = judge.flaw(of: state.find(node)) {
-            // No other node can take over for this one. Its tasks are still there when it comes
-            // back.
-            return isByNode && flaw == .nodeLost && state.find(node) != nil ? nil : flaw
+            guard flaw == .nodeLost, let lost = state.node(node) else { return flaw }
+            // No other node can take over a global task. It is still there when its node comes back.
+            return isByNode || awaitsReturn(of: lost, for: task) ? nil : flaw
         }
         if surplus.contains(task.id) { return .misplaced }
         return isCurrent(task) || repeatsOriginal(task) ? nil : .updated

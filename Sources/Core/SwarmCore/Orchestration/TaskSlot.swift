@@ -58,11 +58,20 @@ extension SwarmTask {
     var hasEndedByItself: Bool {
         switch observed {
         case .complete, .failed, .rejected: return true
+        case .orphaned: return outsideStop == .lost
         // Some nodes report `shutdown` for a task that was stopped without their involvement.
         case .shutdown:
             return desired < .shutdown || times.last.map { $0.time < desiredAt } ?? false
         default: return false
         }
+    }
+
+    /// Whether it may be running a project's command that only a user repeats, also after its node's loss.
+    var isOnlyRun: Bool {
+        let service = template.value.serviceAnnotations
+        return template.value.spec.restart?.condition == .some(.none) && service.isProject
+            && service.labels[ServiceLabel.schedule] == nil && observed >= .assigned
+            && desired > .ready && isStanding
     }
 
     /// Whether its container has started; it may be unhealthy, or have exited.

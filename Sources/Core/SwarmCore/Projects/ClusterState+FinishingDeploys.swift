@@ -18,11 +18,12 @@ extension ClusterState {
                 let isForced =
                     end.options?.recreated.contains(service.name) == true
                     && hasTask(service, from: Version(end.since))
-                let restarts = isForced || hasExited(service, by: Version(end.since))
+                let exited = isForced ? [] : exitedTasks(of: service, by: Version(end.since))
                 let skipped = service.spec.annotations.dependencies.filter {
                     end.options?.leftOut.contains($0) == true
                 }
-                return [.finishDeploy(service.id, restarts: restarts)]
+                return [.finishDeploy(service.id, restarts: isForced)]
+                    + commands(toRepeat: exited, of: service)
                     + (service.isStopped ? [.setStopped(service.id, false)] : [])
                     + (skipped.isEmpty
                         ? [] : [.skipOrder(service.id, skipped)])
@@ -38,13 +39,11 @@ extension ClusterState {
             } > 0
     }
 
-    private func hasExited(_ service: Service, by version: Version) -> Bool {
-        let status = ServiceStatus(service, in: self)
-        return !status.rule.isJob
-            && status.slots.contains {
-                $0.status.isOver && $0.task.value.meta.version <= version
-                    && status.isCurrent($0.task)
-            }
+    private func exitedTasks(of service: Service, by version: Version) -> [Shared<SwarmTask>] {
+        guard service.spec.mode?.isJob != true else { return [] }
+        return (EndedCommand(service, in: self)?.tasks ?? []).filter {
+            $0.value.meta.version <= version
+        }
     }
 
     mutating func finishDeploy(of id: ServiceID, restarts: Bool, _ stamp: Stamp) throws(Rejection) {

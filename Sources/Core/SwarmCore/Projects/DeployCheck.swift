@@ -52,7 +52,8 @@ package struct DeployCheck: Sendable {
         known.resets = reset?.hasWork == true ? reset?.names : nil
         known.version = before.applied.raw
         known.notes = [ProjectDefaults.note(for: written, after: before)].compactMap(\.self)
-        known.notes += written.compactMap(before.placementNote)
+        known.notes +=
+            written.compactMap(before.placementNote) + written.compactMap(before.restartNote)
         known.notes += written.filter(\.isStopped).map {
             "\($0.spec.annotations.composeName) is stopped, and a deploy starts it"
         }
@@ -62,6 +63,7 @@ package struct DeployCheck: Sendable {
             at: time
         ).filter { old, rollout in
             old.spec.mode?.isJob == true && rollout.phase == .waiting
+                && EndedCommand(old, in: before)?.isLost != true
                 && after.service(old.id)?.spec.isSameVersion(as: old.spec) == true
         }.map(\.service.name)
         if takesOver, let takeOver = TakeOver(by: written, in: before) {

@@ -5,7 +5,7 @@
 /// for jobs and other services, and for any exit status. `waggle project`, take-overs and moves all
 /// ask this type.
 struct EndedCommand {
-    /// The last task of each slot that its restart policy leaves alone.
+    /// The last task of each slot that its restart policy leaves alone, also on a node that is down.
     let tasks: [Shared<SwarmTask>]
     private let service: Service
 
@@ -15,8 +15,11 @@ struct EndedCommand {
             service.spec.annotations.labels[ServiceLabel.schedule] == nil
         else { return nil }
         self.service = service
-        tasks = state.currentSlots(of: service).filter(RestartRule(service.spec).isOver)
-            .compactMap(\.tasks.last).filter { service.keeps($0.value.template) }
+        let rule = RestartRule(service.spec)
+        tasks = state.currentSlots(of: service).filter {
+            rule.isOver($0) || state.isLeftOnLostNode($0)
+        }
+        .compactMap(\.tasks.last).filter { service.keeps($0.value.template) }
         if tasks.isEmpty { return nil }
     }
 
@@ -27,8 +30,11 @@ struct EndedCommand {
     var isOnlyInterrupted: Bool {
         service.spec.mode?.isJob != true
             && service.spec.annotations.labels[ServiceLabel.projectProfiles] ?? "" == ""
-            && tasks.allSatisfy { $0.value.outsideStop != nil }
+            && tasks.allSatisfy { $0.value.outsideStop != nil || $0.value.isLive }
     }
+
+    /// Whether one of its tasks may still run on a node that is down.
+    var isLost: Bool { tasks.contains(where: \.value.isLive) }
 
     /// Whether each of its tasks has exited with 0 by itself.
     var hasSucceeded: Bool {
@@ -37,6 +43,18 @@ struct EndedCommand {
 }
 
 extension ClusterState {
+    fileprivate func isLeftOnLostNode(_ slot: TaskSlot) -> Bool {
+        guard rulesVersion >= .keptData, let last = slot.tasks.last?.value else { return false }
+        return last.isOnlyRun && last.isLost(in: self)
+    }
+
+    /// The commands that start the ended tasks of a service again, in their containers.
+    func commands(toRepeat tasks: [Shared<SwarmTask>], of service: Service) -> [Command] {
+        guard rulesVersion >= .keptData else {
+            return tasks.isEmpty ? [] : [.finishDeploy(service.id, restarts: true)]
+        }
+        return tasks.map { $0.value.isLive ? .setDesired($0.id, .shutdown) : .repeatTask($0.id) }
+    }
     /// Changes where a service runs, without a new task for a command that has ended.
     ///
     /// Its last tasks get the new spec too, since the leader replaces an ended task of another spec.

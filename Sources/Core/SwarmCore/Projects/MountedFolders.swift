@@ -19,16 +19,19 @@ struct MountedFolders: Hashable, Sendable {
     }
 
     /// Sockets, devices and the time zone belong to the machine.
-    private static func holdsData(_ path: String) -> Bool {
+    static func holdsData(_ path: String) -> Bool {
         let system = [
             "/dev", "/proc", "/sys", "/etc/localtime", "/etc/timezone", "/usr/share/zoneinfo",
         ]
         return !["/", "/run", "/var/run"].contains(path) && !path.hasSuffix(".sock")
-            && !system.contains(where: path.isPath)
+            && !system.contains(where: path.isPath(in:))
     }
 }
 
 extension String {
+    /// Whether a mount's source is a bind mount's.
+    var isPath: Bool { utf8.first == UInt8(ascii: "/") }
+
     /// Whether this path is the folder, or is below it.
     func isPath(in folder: String) -> Bool {
         split(separator: "/").starts(with: folder.split(separator: "/"))

@@ -28,8 +28,14 @@ extension ServiceLabel {
     package static let projectFollows = projectPrefix + "follows"
     /// Why it should run on the deploying node, if its data and its constraints allow that.
     package static let projectNear = projectPrefix + "near"
+    /// The targets of the bind mounts whose folders are created before a start, with colons between them.
+    package static let projectCreates = projectPrefix + "creates"
+    /// Its `memswap_limit` in bytes; -1 for no limit.
+    package static let projectSwap = projectPrefix + "swap"
     /// The date at which its image was created.
     package static let projectImageDate = projectPrefix + "created"
+    /// Among the container's labels: it changes with the services whose updates restart this one.
+    package static let projectDependencies = projectPrefix + "dependencies"
     /// On a network: its key in the Compose file.
     package static let projectNetwork = projectPrefix + "network"
     /// The `ImageBuild`s of an image that nodes pull, which the API adds and hides.
@@ -80,6 +86,13 @@ extension Annotations {
 }
 
 extension SwarmTask {
+    /// The sources of the bind mounts that Compose would create at each start.
+    package var createdFolders: [String] {
+        let labels = template.value.serviceAnnotations.labels
+        let targets = Set((labels[ServiceLabel.projectCreates] ?? "").split(separator: ":"))
+        return (template.value.spec.container?.mounts ?? [])
+            .filter { $0.kind == .bind && targets.contains($0.target[...]) }.map(\.source)
+    }
     /// The name that Compose would give to its container; nil outside projects, and without a slot.
     package var containerName: String? {
         let service = template.value.serviceAnnotations

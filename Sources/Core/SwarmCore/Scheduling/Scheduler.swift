@@ -15,7 +15,7 @@ package struct Scheduler: Sendable {
     var services = ServiceTable()
     /// Services with waiting tasks, the longest-waiting first.
     var queue: SortedSet<Pair<Timestamp, ServiceID>> = SortedSet()
-    /// Those of them whose tasks have mounts.
+    /// Those of them whose tasks have mounts, or containers of earlier tasks.
     var mounting: SortedSet<ServiceID> = SortedSet()
     /// Tasks without a node that are to stop.
     var ending: SortedSet<TaskID> = SortedSet()

@@ -18,7 +18,8 @@ struct ServiceLoad: Sendable {
         strategy == nil && tasks.total == 0 && groups.isEmpty && failures.isEmpty
     }
 
-    var hasMounts: Bool { groups.contains { $0.hasMounts } }
+    /// Whether a waiting task may have to go to its data or its container.
+    var hasMounts: Bool { groups.contains { $0.hasMounts || $0.hasOrigins } }
 
     /// The start time of the longest wait.
     var oldest: Timestamp? {
@@ -103,6 +104,8 @@ struct WaitingTask: Comparable, Sendable {
 struct WaitingGroup: Sendable {
     let version: Version
     let hasMounts: Bool
+    /// Whether one of its tasks has had an `origin`.
+    private(set) var hasOrigins = false
     private(set) var tasks: Deque<WaitingTask> = []
 
     init(version: Version, hasMounts: Bool) {
@@ -118,6 +121,7 @@ struct WaitingGroup: Sendable {
     }
 
     mutating func insert(_ task: WaitingTask) {
+        if task.task.value.origin != nil { hasOrigins = true }
         if let last = tasks.last, task < last {
             let place = place(of: task)
             if tasks[place] == task { tasks[place] = task } else { tasks.insert(task, at: place) }

@@ -34,15 +34,16 @@ extension ClusterChecks {
 extension ClusterState {
     /// Whether a pinned slot has had no node yet, and a user has to choose among the copies that earlier services have left.
     func awaitsChoice(_ task: SwarmTask, of service: Service) -> Bool {
-        guard let user = volumeUser(of: task), user.policy == .pinned,
+        guard let user = volumeUser(of: task),
+            user.mounts(inSlot: task.slot).contains(where: \.isPinned),
             !tasks(of: service.id).contains(where: { $0.slot == task.slot && $0.node != nil })
         else { return false }
         return user.mounts(inSlot: task.slot).contains { volumes.records(of: $0.name).count > 1 }
     }
 
-    /// Whether a task's label lets it run on a node.
+    /// Whether a task's label, or the swarm's default, lets it run on a node.
     func lets(_ task: SwarmTask, runOn node: NodeID) -> Bool {
-        volumeUser(of: task)?.policy != .pinned
+        volumeUser(of: task)?.mounts(inSlot: task.slot).contains(where: \.isPinned) != true
             || volumes.uses(of: task.serviceSlot).allSatisfy { $0.node == node }
     }
 }

@@ -17,9 +17,9 @@ enum ServiceFashion {
                 .volume, "{{.Service.Name}}-{{.Task.Slot}}", "/data"
             )
             container.mounts = [mount]
-            if generator.isLucky(percent: 40) {
-                spec.annotations.labels[ServiceLabel.volumes] = "pinned"
-            }
+            let share = generator.below(100)
+            spec.annotations.labels[ServiceLabel.volumes] =
+                share < 40 ? "pinned" : share < 80 ? "failover" : nil
         }
         spec.task.runtime = .container(container)
         spec.task.networks = [NetworkAttachmentConfig(target: "network-1")]

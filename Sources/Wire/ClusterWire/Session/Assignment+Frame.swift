@@ -126,6 +126,7 @@ extension SwarmTask {
         task.attachments = attachments
         task.genericResources = genericResources
         task.volumes = volumes
+        task.origin = origin
         return task
     }
 }

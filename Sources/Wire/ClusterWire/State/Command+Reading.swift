@@ -74,6 +74,7 @@ extension CommandRecord {
             guard let node, let config = attachment.last else { return nil }
             return .attach(id.cast(), node, config, container: text)
         case .removeTask: return .removeTask(id.cast())
+        case .repeatTask: return .repeatTask(id.cast())
         case .allocateTask: return .allocateTask(id.cast(), places)
         case .explain:
             return ObjectReference(kindNumber: number, id).map { .explain($0, reason.last) }
@@ -156,6 +157,7 @@ extension CommandRecord {
         task.cause = cause
         task.restarts = restarts
         task.original = original
+        task.origin = origin
         return .createTask(task)
     }
 

@@ -41,12 +41,14 @@ extension Command {
             record.cause = task.cause
             record.restarts = task.restarts
             record.original = task.original
+            record.origin = task.origin
         case .attach(let id, let node, let config, let container):
             record.begin(.attach, id)
             record.node = node
             record.attachment = [config]
             record.text = container
         case .removeTask(let id): record.begin(.removeTask, id)
+        case .repeatTask(let id): record.begin(.repeatTask, id)
         case .allocateTask(let id, let places):
             record.begin(.allocateTask, id)
             record.places = places

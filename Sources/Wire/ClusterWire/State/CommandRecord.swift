@@ -60,6 +60,7 @@ package struct CommandRecord: WireMessage {
         case finishDeploy
         case setStopped
         case skipOrder
+        case repeatTask
     }
 
     var kind: UInt64 = 0
@@ -80,6 +81,7 @@ package struct CommandRecord: WireMessage {
     var cause = TaskCause.wanted
     var restarts: UInt32 = 0
     var original: TaskID?
+    var origin: TaskID?
     // Lists of at most one element, since most commands have none of them.
     var status: [TaskStatus] = []
     var reason: [Reason] = []
@@ -160,6 +162,7 @@ package struct CommandRecord: WireMessage {
         coder.messages(44, &volumes)
         coder.messages(45, &calendar)
         coder.id(46, &original)
+        coder.id(47, &origin)
     }
 }
 

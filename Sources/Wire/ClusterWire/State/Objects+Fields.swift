@@ -30,6 +30,7 @@ extension ContainerStatus: WireMessage {
         coder.text(1, &id)
         coder.number(2, &pid)
         coder.number(3, &exitCode)
+        coder.flag(1000, &hasOwnVolumes)
     }
 }
 

@@ -72,6 +72,8 @@ package struct TaskRecord: WireMessage {
         coder.number(1004, &task.restarts)
         coder.time(1005, &task.desiredAt)
         coder.messages(1006, &task.volumes)
+        coder.id(1007, &task.origin)
+        coder.flag(1008, &task.isRepeated)
     }
 
     private mutating func times<Coder: FieldCoder>(_ coder: inout Coder) {

@@ -11,13 +11,6 @@ enum Differences {
                 ? text : "\(names.joined(separator: ", ")): \(text)"
         }
         return [
-            services.contains { $0.old == nil && $0.restarts && !$0.json["read_only"].isSet }
-                ? "a restart or reboot starts a new container, so keep files that have to last in volumes"
-                : nil,
-            line("without restart, a command that fails runs again; restart: \"no\" runs it once") {
-                $0.restarts && !$0.keys.json["restart"].isSet
-                    && !$0.deploy.json["restart_policy"].isSet
-            },
             line(
                 "the name has one virtual IP; tasks.NAME has each replica's address"
             ) {
@@ -55,6 +48,4 @@ extension ServiceMapping {
                 && (check?["test"] ?? image?["Config"]?["Healthcheck"]?["Test"]).texts.first
                     ?? "NONE" == "NONE"
     }
-
-    fileprivate var restarts: Bool { json["deploy"]?["restart_policy"]?["condition"] != "none" }
 }

@@ -38,7 +38,9 @@ extension ServiceMapping {
             if !isEndless, !["no", "on-failure"].contains(restart.first ?? "no") {
                 keys.tell(.refusal, "restart", "use no, always, unless-stopped or on-failure")
             }
-            let isOnce = restart == ["no"] || restart.isEmpty && mode.hasSuffix("-job")
+            // A delay or a number of attempts asks for restarts.
+            let isOnce =
+                restart == ["no"] || restart.isEmpty && (mode.hasSuffix("-job") || policy == [:])
             policy["condition"] = isEndless ? "any" : isOnce ? "none" : "on-failure"
             policy.set(["max_attempts"], to: restart.last.flatMap { Int($0) }.map { .integer($0) })
         }
@@ -111,7 +113,7 @@ extension ServiceMapping {
         }
         if followed != "" {
             json.set(
-                ["labels", DeployedService.dependenciesLabel],
+                ["labels", ServiceLabel.projectDependencies],
                 to: .string(followed.fingerprint)
             )
         }

@@ -42,7 +42,9 @@ extension ServiceMapping {
             "oom_kill_disable",
             because: "a stack has only hard limits"
         )
-        keys.drop("memswap_limit", because: "a task may swap as much as its memory limit")
+        if let swap = Int(keys["memswap_limit"].text), swap != 0 {
+            self.set(label: ServiceLabel.projectSwap, to: "\(swap)")
+        }
         keys.drop("oom_score_adj", because: "'docker stack deploy' does not pass it on")
         for limit in keys["ulimits"].members {
             // Compose omits a zero.

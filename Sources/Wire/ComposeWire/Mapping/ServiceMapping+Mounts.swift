@@ -105,6 +105,11 @@ extension ServiceMapping {
                 "Docker's socket controls the whole swarm, and shows tasks, whose names are not Compose's"
             )
         }
+        // A reboot empties temporary folders. A folder in place of a missing file would help nobody.
+        if creates, found == .missing || found == .other {
+            let earlier = label(ServiceLabel.projectCreates).map { $0 + ":" } ?? ""
+            set(label: ServiceLabel.projectCreates, to: earlier + target)
+        }
         guard found == .missing else { return }
         // The managers compare the written folders of a project whose node is still a member.
         let isCompared =

@@ -53,6 +53,11 @@ package struct Node: Hashable, TreeValue {
         status.state == .ready && spec.availability == .active && description?.problem == nil
     }
 
+    /// Whether it would take new tasks if it were not paused.
+    var isOnlyPaused: Bool {
+        status.state == .ready && spec.availability == .pause && description?.problem == nil
+    }
+
     /// Since when it has been down or unable to run tasks; nil if it is neither.
     var awaySince: Timestamp? {
         if status.state == .down { return leftAt ?? stateSince }

@@ -26,7 +26,9 @@ package struct NodeLevel: Hashable, Comparable, Sendable {
     package static let sweeps = NodeLevel(10)
     /// Answers to a `VolumeReset`.
     package static let resets = NodeLevel(11)
-    package static let current = resets
+    /// Starts the container of an earlier task again, says which folders are on its own disk, and tells its queries.
+    package static let keptData = NodeLevel(12)
+    package static let current = keptData
 
     package var number: UInt32
 

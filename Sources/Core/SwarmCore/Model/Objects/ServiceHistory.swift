@@ -20,6 +20,9 @@ package struct ServiceHistory: Hashable, Sendable {
     /// The dependencies that `waggle deploy --no-deps` has left out.
     package var skipped: [String] = []
 
+    /// Whether a task of its current version has ended after it had run for a minute.
+    package var isProven = false
+
     /// The history of a service that is older than rules 7.
     package init() {}
 }

@@ -1,7 +1,6 @@
 package import Base
 
-/// One attempt to run one slot of a service: bound to at most one node, run at most once, never
-/// restarted.
+/// One attempt to run one slot of a service: bound to at most one node, and run at most once.
 ///
 /// The data that all tasks of a service version share is stored once, in `template`. A task has
 /// only the ids of its networks, where SwarmKit copies the objects and the service's endpoint. It
@@ -28,6 +27,10 @@ package struct SwarmTask: Hashable, TreeValue {
     /// What its node has to check before it starts the task.
     package var volumes: [VolumeClaim] = []
     package var jobIteration: Version?
+    /// The earlier task of its slot for which its container was created; nil if it has its own.
+    package var origin: TaskID?
+    /// Whether a user has asked for a successor since it has ended.
+    package var isRepeated = false
     /// When the task was first seen in each of its states, in order.
     package var times = StateTimes()
     package var reason: Reason?
@@ -92,10 +95,15 @@ package struct SwarmTask: Hashable, TreeValue {
     }
 
     /// `service.slot.task`, or `service.node.task` if the slot is 0.
-    ///
-    /// The container has the same name.
-    package var displayName: String {
-        if name != "" { return name }
+    package var displayName: String { name != "" ? name : name(with: id) }
+
+    /// The task whose id is in the name and the labels of its container, and names its folders.
+    package var containerTask: TaskID { origin ?? id }
+
+    /// The name of its container at the engine.
+    package var engineName: String { origin.map(name(with:)) ?? displayName }
+
+    private func name(with id: TaskID) -> String {
         let service = template.value.serviceAnnotations.name
         let place = slot == 0 ? node?.description ?? "0" : String(slot)
         return "\(service).\(place).\(id)"
@@ -106,7 +114,7 @@ package struct SwarmTask: Hashable, TreeValue {
 ///
 /// Snapshots store the numbers, so they are never reused.
 package enum TaskCause: UInt8, Hashable, Sendable {
-    /// The slot had no task before.
+    /// The slot had no task before, or a user has asked to repeat its last one.
     case wanted = 0
     /// The previous task completed, or ended after it had run long enough.
     case ended = 1
@@ -148,6 +156,8 @@ package struct ContainerStatus: Hashable, Sendable {
     package var id = ""
     package var pid: Int32 = 0
     package var exitCode: Int32 = 0
+    /// Whether it has volumes without a name, which end with it.
+    package var hasOwnVolumes = false
 
     package init() {}
 }

@@ -144,6 +144,7 @@ extension ClusterState {
         case .finishDeploy(let id, let restarts):
             try finishDeploy(of: id, restarts: restarts, stamp)
         case .setStopped(let id, let isStopped): try setStopped(id, isStopped, stamp)
+        case .repeatTask(let id): try repeatTask(id, stamp)
         case .skipOrder(let id, let names):
             try changeHistory(of: id, stamp) { $0.history?.skipped = names }
         case .setPreviousSpec(let id, let spec): try setPreviousSpec(of: id, spec, stamp)
@@ -202,7 +203,10 @@ extension ClusterState {
         let beginsVolumes = rulesVersion < .volumes && version >= .volumes
         let beginsPins = rulesVersion < .pins && version >= .pins
         let beginsOwners = rulesVersion < .stops && version >= .stops
+        let beginsDefault = rulesVersion < .keptData && version >= .keptData
         rulesVersion = version
+        // The state cannot tell a chosen `failover` from the earlier default.
+        defer { if beginsDefault { setDefault(isPinned: true, stamp) } }
         defer {
             for service in allServices.sorted(by: {
                 ($0.meta.createdAt, $0.id) < ($1.meta.createdAt, $1.id)

@@ -58,7 +58,11 @@ extension ClusterState {
             guard let task = tasks[key],
                 TaskOwner.nodeRemoval.mayMove(from: task.value.observed, to: .orphaned)
             else { continue }
-            write(Shared(task.value.ended(.orphaned, "node was removed", stamp)), over: task, stamp)
+            write(
+                Shared(ended(task.value, as: .orphaned, "node was removed", stamp)),
+                over: task,
+                stamp
+            )
         }
         // Ending the tasks may have removed a network, and so changed the node.
         guard let last = nodes[id] else { return }

@@ -39,7 +39,7 @@ extension ClusterState {
         }
         try check(spec, of: old.value)
         var new = replaced(old.value, spec, stamp)
-        if keepsPreviousSpec(of: old.value, at: spec) {
+        if keepsPreviousSpec(of: old.value, at: spec, stamp) {
             new.previousSpec = old.value.previousSpec
             new.previousSpecVersion = old.value.previousSpecVersion
         }
@@ -60,8 +60,12 @@ extension ClusterState {
         }
         // Objects that the previous spec refers to may have been removed.
         try check(spec, of: old.value)
-        // The two specs change places, so a second rollback restores the newer one.
+        // The two specs change places, so a second rollback restores the newer one, unless that is broken.
         var new = replaced(old.value, spec, stamp)
+        if rulesVersion >= .keptData, isBroken(old.value, at: stamp.time) {
+            new.previousSpec = spec
+            new.previousSpecVersion = old.value.previousSpecVersion
+        }
         var status = UpdateStatus()
         status.state = .rollbackStarted
         status.message = "manually requested rollback"
@@ -128,9 +132,13 @@ extension ClusterState {
         noteProject(of: old.value)
         write(new, over: old, stamp)
         noteOwners(by: new)
+        passRestartPolicy(of: new, after: old.value, stamp)
         // A label replaces no task.
         if VolumePolicy(new.spec.annotations.labels)
             != VolumePolicy(old.value.spec.annotations.labels)
+            || rulesVersion >= .keptData
+                && new.spec.annotations.labels.failsOver
+                    != old.value.spec.annotations.labels.failsOver
         {
             findUses(of: new, stamp)
         } else if new.spec.mode != old.value.spec.mode {
@@ -147,6 +155,7 @@ extension ClusterState {
         new.spec = spec
         let template = TaskTemplate(spec)
         if template != old.template.value { new.template = Shared(template) }
+        if !new.keeps(old.template) { new.history?.isProven = false }
         if !spec.makesSameTasks(as: old.spec) { new.specVersion = stamp.version }
         if rulesVersion >= .pins, spec.task.container?.image != old.spec.task.container?.image {
             new.history = old.history ?? ServiceHistory()

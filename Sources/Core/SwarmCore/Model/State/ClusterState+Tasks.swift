@@ -103,7 +103,9 @@ extension ClusterState {
         }
         let claims = hasVolumes ? bind(old.value, to: node, stamp) : []
         let isChecked = hasVolumes && nodes[node]?.value.level ?? .first >= .marks
+        let losesOrigin = old.value.origin != nil && containerNode(of: old.value) != node
         let new = old.changed { task in
+            if losesOrigin { task.origin = nil }
             task.node = node
             if isChecked { task.volumes = claims }
             task.genericResources = generic
@@ -141,6 +143,7 @@ extension ClusterState {
         }
         write(new, over: old, stamp)
         if status.state == .failed { noteFailure(of: new.value, stamp) }
+        if status.state.isTerminal { noteEnd(of: new.value, stamp) }
         if rulesVersion >= .volumes {
             if state < .running, new.value.template.value.hasMounts {
                 noteProgress(of: new.value, stamp)
@@ -208,7 +211,19 @@ extension ClusterState {
                 "task \(id) is \(old.value.observed.name): not to be made \(state.name) by that owner"
             )
         }
-        write(Shared(old.value.ended(state, why, stamp)), over: old, stamp)
+        write(Shared(ended(old.value, as: state, why, stamp)), over: old, stamp)
+    }
+
+    /// A command that runs only once counts as ended when its node is given up.
+    func ended(_ task: SwarmTask, as state: TaskState, _ why: String, _ stamp: Stamp) -> SwarmTask {
+        let isLast = rulesVersion >= .keptData && state == .orphaned && task.isOnlyRun
+        return task.ended(state, isLast ? OutsideStop.lost.rawValue : why, stamp)
+    }
+
+    mutating func repeatTask(_ id: TaskID, _ stamp: Stamp) throws(Rejection) {
+        guard let old = tasks[id] else { throw .missing("task", id) }
+        guard !old.value.isLive else { throw .stale("task \(id) has not ended") }
+        write(old.changed { $0.isRepeated = true }, over: old, stamp)
     }
 
     mutating func removeTask(_ id: TaskID, _ stamp: Stamp) throws(Rejection) {
@@ -240,6 +255,7 @@ extension SwarmTask {
         jobIteration = new.jobIteration
         cause = new.cause
         restarts = new.restarts
+        origin = new.origin
         status.time = stamp.time
         status.message = "created"
         enter(.new, stamp)

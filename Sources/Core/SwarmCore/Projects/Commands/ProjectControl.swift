@@ -89,11 +89,6 @@ package struct ProjectControl: Sendable {
 
     private mutating func find() {
         if all.isEmpty { status.notes.append("the project \(request.project) has no services") }
-        if request.verb == .stop || request.verb == .restart {
-            status.notes.append(
-                "a start creates new containers, so files outside volumes do not last"
-            )
-        }
         for service in chosen where request.verb == .start || request.verb == .restart {
             let name = service.spec.annotations.composeName
             if service.spec.mode == .replicated(replicas: 0), isNamed(service) {
@@ -145,10 +140,11 @@ package struct ProjectControl: Sendable {
     private func start(_ service: Service) -> [Command] {
         let resume = Command.setStopped(service.id, false)
         guard service.spec.mode?.isJob == true else {
-            let restarts = EndedCommand(service, in: state) != nil && staysEnded(service) == nil
-            return [resume] + (restarts ? [.finishDeploy(service.id, restarts: true)] : [])
+            let ended = staysEnded(service) == nil ? EndedCommand(service, in: state)?.tasks : nil
+            return [resume] + state.commands(toRepeat: ended ?? [], of: service)
         }
-        guard isNamed(service), state.isAtRest(service),
+        guard isNamed(service),
+            state.isAtRest(service) || EndedCommand(service, in: state)?.isLost == true,
             service.spec.annotations.labels[ServiceLabel.schedule] == nil
         else { return [resume] }
         var run = service.jobStatus ?? JobStatus()
