@@ -116,8 +116,9 @@ done
 docker image rm -f myapp > /dev/null
 check "a manager without the image keeps the build" prints 'keeping its local build' ship 1 myapp
 check "and the tasks" test "$before" = "$(tasks)"
-eventually "of the builds that no spec uses, three stay" has_copies 1 4
-eventually "also in containerd's store" has_copies 2 4
+# The repeated deploys have left the version before as the target of a rollback.
+eventually "of the builds that no spec uses, three stay" has_copies 1 5
+eventually "also in containerd's store" has_copies 2 5
 check "the builder keeps its own image" on 2 image inspect myapp
 
 check "a mistyped name is no local build" not prints 'local build' \

@@ -1,21 +1,22 @@
 #!/usr/bin/env python3
-"""Times three deploys of a project by Waggle and by Compose, in interleaved rounds: measure.py WAGGLE ENGINE."""
+"""Times three deploys of a project and a crash, under Waggle and Compose, in interleaved rounds: measure.py WAGGLE ENGINE."""
 
 import contextlib
 import http.client
 import os
+import signal
 import statistics
 import subprocess
 import sys
 import time
 
-GOAL = 1.2
 ROUNDS = 5
-WORK = [
-    "first deploy, until the port answers",
-    "a changed service, until its new version answers",
-    "an unchanged deploy, until the command ends",
-]
+GOALS = {
+    "first deploy, until the port answers": 1.2,
+    "a changed service, until its new version answers": 1.2,
+    "an unchanged deploy, until the command ends": 1.2,
+    "a crash, until the port answers again": 1.0,
+}
 
 
 def answer(address):
@@ -44,8 +45,22 @@ def deploy(words, version, address=None):
     return (answered if address else time.monotonic()) - start
 
 
-def one_round(up, down, address):
-    times = [deploy(up, "1", address), deploy(up, "2", address), deploy(up, "2")]
+def crash(docker, name, address):
+    """The seconds until the killed web server answers again."""
+    container = subprocess.check_output([*docker, "ps", "-qf", f"name={name}.web"], text=True).strip()
+    pid = int(subprocess.check_output([*docker, "inspect", "-f", "{{.State.Pid}}", container]))
+    start = time.monotonic()
+    os.kill(pid, signal.SIGKILL)
+    time.sleep(0.05)
+    while answer(address) != "2":
+        if time.monotonic() > start + 120:
+            sys.exit(f"{address} does not answer after a crash")
+        time.sleep(0.005)
+    return time.monotonic() - start
+
+
+def one_round(up, down, address, docker, name):
+    times = [deploy(up, "1", address), deploy(up, "2", address), deploy(up, "2"), crash(docker, name, address)]
     deploy(down, "2")
     return times
 
@@ -55,15 +70,16 @@ def main():
     ours, theirs = [], []
     for name in (f"shop{number}" for number in range(ROUNDS)):
         compose = ["docker", "-H", engine, "compose", "-p", name]
-        ours.append(one_round([waggle, "deploy", "-p", name], ["docker", "stack", "rm", "-d=false", name], "192.0.2.1"))
-        theirs.append(one_round([*compose, "up", "--wait"], [*compose, "down"], "192.0.2.2"))
+        remove = ["docker", "stack", "rm", "-d=false", name]
+        ours.append(one_round([waggle, "deploy", "-p", name], remove, "192.0.2.1", ["docker"], name))
+        theirs.append(one_round([*compose, "up", "--wait"], [*compose, "down"], "192.0.2.2", compose[:3], name))
     worst = 0
-    for index, work in enumerate(WORK):
+    for index, (work, goal) in enumerate(GOALS.items()):
         own, other = (statistics.median(times[index] for times in side) for side in (ours, theirs))
-        worst = max(worst, own / other)
-        print(f"{work}: {own:.2f} s, Compose {other:.2f} s, {own / other:.2f} x (goal {GOAL}, median of {ROUNDS})")
-    if worst > GOAL and os.environ.get("GOALS"):
-        sys.exit("a deploy took too long")
+        worst = max(worst, own / other / goal)
+        print(f"{work}: {own:.2f} s, Compose {other:.2f} s, {own / other:.2f} x (goal {goal}, median of {ROUNDS})")
+    if worst > 1 and os.environ.get("GOALS"):
+        sys.exit("a figure is beyond its goal")
 
 
 if __name__ == "__main__":

@@ -5,7 +5,8 @@ declare work
 inside() { docker exec "shop_$1.1" sh -c "$2"; }
 interfaces() { inside "$1" 'cd /sys/class/net && echo eth*'; }
 container() { on 2 ps -q --filter "name=shop_$1"; }
-is_replaced() { container "$1" | grep -v "$2"; }
+task() { docker service ps -f desired-state=running --format '{{.ID}} {{.CurrentState}}' "shop_$1" | sed -n 's/ Running.*//p'; }
+is_replaced() { task "$1" | grep -v "$2"; }
 routers() { ls /run/netns; }
 serves() {
     for n in 1 2; do
@@ -16,8 +17,6 @@ serves() {
 }
 
 check "members that wait for each other are deployed" waggle_on 1 deploy -p shop
-cp "$work/output" "$work/first"
-check "one note names all that run again" grep '^note: left, plain, right, server, stranger, web: without restart' "$work/first"
 check "a task with a published port has one interface" prints '^eth0$' interfaces web
 check "which has the default route" prints '^default .* dev eth0' inside web 'ip route'
 check "a task on two networks has two" prints '^eth0 eth1$' interfaces right
@@ -45,22 +44,22 @@ eventually "and its status follows" not prints unhealthy docker service ps --no-
 tasks=$(docker stack ps -q shop)
 check "the same file is deployed again" waggle_on 1 deploy -p shop
 cp "$work/output" "$work/second"
-check "without those notes" not grep note: "$work/second"
+check "without notes" not grep note: "$work/second"
 kill_daemon 2
 start_daemon 2
 serves eventually
 check "neither that nor the daemon's restart replaces a task" test "$tasks" = "$(docker stack ps -q shop)"
 
-old=$(container server)
-check "a server is restarted" on 2 restart "$old"
+old=$(task server)
+check "a server is restarted" on 2 restart "$(container server)"
 eventually "it comes back" is_replaced server "$old"
-old=$(container server)
+old=$(task server)
 echo stop >> "$work/2/orders"
 eventually "the engine stops" not on 2 ps
 echo start >> "$work/2/orders"
 eventually "the server comes back with the engine" is_replaced server "$old"
 serves eventually
-check "a task with restart: no stays down" not prints . container once
+check "a task without restart stays down" not prints . container once
 check "the server is stopped" on 2 stop "$(container server)"
 eventually "which is a problem" refuses 'shop_server.*stopped from outside' waggle_on 1 doctor
 

@@ -6,6 +6,7 @@ x-second: &second {placement: {constraints: [node.hostname==node2]}}
 x-member: &member
   <<: *box
   command: busybox httpd -f -h /etc
+  restart: unless-stopped
   healthcheck: {test: 'timeout 2 wget -qO- http://$$PEER/hostname', interval: 1s}
 # Like most servers, it exits with 0 when it is told to stop.
 x-polite: &polite
@@ -24,6 +25,7 @@ services:
         printf '#!/bin/sh\necho; echo $$REMOTE_ADDR' > /www/cgi-bin/client
         chmod +x /www/cgi-bin/client
         exec httpd -f -h /www -p $$(hostname -i):80
+    restart: unless-stopped
     ports: ['8080:80']
     expose: [90-91]
     deploy: *second
@@ -41,7 +43,7 @@ services:
     command: busybox httpd -f -h /etc
     restart: 'no'
     healthcheck: {test: 'test ! -e /ill', interval: 1s, retries: 1}
-  server: *polite
-  once: {<<: *polite, restart: 'no'}
+  server: {<<: *polite, restart: on-failure}
+  once: *polite
 networks:
   other:

@@ -14,6 +14,7 @@ services:
     stop_signal: SIGKILL
     volumes: [data:/data]
     deploy:
+      labels: { waggle.volumes: failover }
       placement: { constraints: ["node.hostname==${NODE}"] }
   cache:
     image: box:1

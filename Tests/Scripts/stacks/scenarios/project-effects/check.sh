@@ -16,6 +16,9 @@ ids() { both ps -q -f "name=^shop_$1"; }
 everything() { both ps -q && both ps -aq -f label=com.docker.compose.oneoff && both volume ls -q && both network ls -q && docker service ls; }
 has() { [ "$(ids "$1" | wc -l)" = "$2" ]; }
 is_new() { ids "$1" | grep -vxF "$before"; }
+started() { docker service ps -q -f desired-state=running shop_db 2> /dev/null || true; }
+# A prune may have removed a stopped container.
+is_restarted() { has db 1 && [[ -z $containers || $containers == *"$(ids db)"* ]] && [ "$(started)" != "$task" ]; }
 lists() { [ "$(grep -c . "$work/said")" = "$(ids '' | wc -l)" ]; }
 counts() { grep -x "$rows" "$work/said"; }
 count="psql -h db -U postgres -Atc 'select count(*) from t'"
@@ -24,13 +27,13 @@ count="psql -h db -U postgres -Atc 'select count(*) from t'"
 commands=(
     'compose ps -q => lists' 'compose logs db => grep "ready to accept" "$work/said"'
     "compose exec -T db $count => counts" "compose run --rm --no-deps web $count => counts" "compose run --no-deps web $count => counts"
-    "compose run --rm web $count => counts" 'compose stop db => has db 0' 'compose start db => has db 1' 'compose restart db => is_new db'
+    "compose run --rm web $count => counts" 'compose stop db => has db 0' 'compose start db => has db 1' 'compose restart db => is_restarted'
     'compose kill => has "" 0' 'compose pause => has "" 0' 'compose down => false' 'compose down -v --remove-orphans => false'
     'compose rm -sfv db => false' 'compose up -d => false' 'compose up -d --no-recreate db => has db 1' 'compose create => false'
     'compose up -d --force-recreate web => is_new web' 'compose scale web=3 => has web 3'
     'engine stop database => has db 0' 'engine volume rm shop_data => false' 'engine system prune -f --volumes => true' 'engine volume prune -af => true'
     'waggle project stop => has "" 0' 'waggle project stop db => has db 0' 'waggle project start => has db 1 && ! has web 0'
-    'waggle project start web => has db 1' 'waggle project restart db => is_new db' 'waggle project down => has "" 0'
+    'waggle project start web => has db 1' 'waggle project restart db => is_restarted' 'waggle project down => has "" 0'
     'waggle project down -vy => ! both volume ls | grep shop_' 'waggle deploy => has "" 2' 'waggle deploy --no-deps web => is_new web'
     'waggle deploy --force-recreate db => is_new db' 'waggle deploy --scale web=2 => has web 2'
 )
@@ -43,7 +46,7 @@ is_explained() {
 
 type_one() {
     local entry=${commands[RANDOM % ${#commands[@]}]}
-    node=$((RANDOM % 5 ? 1 : 2)) release=${releases[RANDOM % 2]} VERSION=$((VERSION + 1)) before=$(everything)
+    node=$((RANDOM % 5 ? 1 : 2)) release=${releases[RANDOM % 2]} VERSION=$((VERSION + 1)) before=$(everything) task=$(started) containers=$(both ps -aq -f name=^shop_db)
     local what="node$node, $release: ${entry% =>*}"
     if eval "${entry% =>*}" &> "$work/said" < /dev/null; then
         check "$what has its effect" eval "cat $work/said; ${entry#*=> }"

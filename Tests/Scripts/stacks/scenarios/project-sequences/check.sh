@@ -7,3 +7,7 @@ check "node2 joins" on 2 swarm join --token "$(docker swarm join-token -q manage
 eventually "both have described themselves" prints '^2$' sh -c 'docker node inspect node1 node2 | grep -c NanoCPUs'
 read -ra seeds <<< "${SEEDS:-1 2 3}"
 python3 -B compare.py "$waggle" "$work" "${STEPS:-50}" "${seeds[@]}" || give_up "Waggle runs and deletes no more than Compose"
+check "node2 becomes a worker" docker node demote node2
+eventually "node1 is the only manager" not prints node2 docker node ls -f role=manager
+# shellcheck source=faults.sh
+source faults.sh

@@ -2,7 +2,7 @@
 
 usage: compare.py WAGGLE FOLDER STEPS SEED...
 FOLDER has the nodes' sockets. Each fault names its property: 1 for a command that runs again, 2 for a deleted volume,
-4 for a reset. The commands correspond as in the table of docs/guides/compose.md.
+4 for a reset, 5 for a lost container. The commands correspond as in the table of docs/guides/compose.md.
 """
 
 import collections
@@ -21,11 +21,15 @@ from steps import ONE_SHOTS, File, Step, steps
 
 WAGGLE, WORK = sys.argv[1], pathlib.Path(sys.argv[2])
 starts = collections.Counter()
+# The counter and the node's address at each program's last start.
+counters = {}
 
 
 class Reports(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
-        starts[tuple(self.path.split("/")[1:])] += 1
+        count, *program = self.path.split("/")[1:]
+        starts[tuple(program)] += 1
+        counters[tuple(program)] = int(count), self.client_address[0]
         self.send_response(200)
         self.end_headers()
 
@@ -58,6 +62,12 @@ def volumes(*nodes):
     return {name for node in nodes for name in engine(node, "volume", "ls", "-q") if re.fullmatch(r"shop_\w+", name)}
 
 
+def composes_containers():
+    """Each with its service."""
+    words = engine(3, "ps", "-a", "--format", '{{.Label "com.docker.compose.service"}} {{.ID}}')
+    return set(zip(words[::2], words[1::2]))
+
+
 class Series:
     """Both projects, and what has to be true of Waggle's."""
 
@@ -76,7 +86,10 @@ class Series:
         self.status = 0
         self.count = 0
         self.said = ""
+        # The services that Compose has recreated, or that Waggle may, since their last start under Waggle.
+        self.recreated = set()
         starts.clear()
+        counters.clear()
 
     def options(self, step):
         if step.is_by_name:
@@ -216,10 +229,18 @@ class Series:
         for name, document in self.file.texts().items():
             (self.folder / name).write_text(json.dumps(document))
 
+    def compare_files(self, name, earlier, runs):
+        count, node = counters["waggle", name]
+        if earlier and name not in self.recreated and node == earlier[1]:
+            expect(count == earlier[0] + runs, f"property 5: {name} has counted {count} after {earlier[0]}")
+        self.recreated.discard(name)
+        log = run(["docker", "logs", f"shop-{name}-1"], "1/waggle.sock").stdout.split("\n")[-count - 1 : -1]
+        expect(log == [f"start {n + 1}" for n in range(count)], f"property 5: {name} has the log {log}")
+
     def take(self, step):
         self.count += 1
         self.write_files()
-        before = starts.copy()
+        before, counted, containers = starts.copy(), counters.copy(), composes_containers()
         verbs = dict.fromkeys(["stop", "start", "restart"], self.control) | {"down -v": self.down_with_volumes}
         verbs.get(step.verb, getattr(self, step.verb, None))(step)
         for name in ONE_SHOTS:
@@ -227,6 +248,12 @@ class Series:
             total = starts["waggle", name]
             expect(total == self.runs[name], f"property 1: {name} has run {total} times, and not {self.runs[name]}")
             expect(ours <= theirs or name in step.services, f"property 1: {name} runs, and does not under Compose")
+        self.recreated |= {name for name, _ in containers ^ composes_containers()}
+        if step.verb in ("rename", "move"):
+            self.recreated |= self.file.services().keys()
+        for name in self.file.services():
+            if runs := (starts - before)["waggle", name]:
+                self.compare_files(name, counted.get(("waggle", name)), runs)
         if self.is_up:
             rows = self.rows[self.deployed["db"]]
             rows.append(str(self.count))

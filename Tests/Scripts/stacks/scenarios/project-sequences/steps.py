@@ -3,8 +3,11 @@
 import dataclasses
 import random
 
-# It reports its start to the test, whose reply says that the start is counted.
-REPORT = "busybox wget -qO /dev/null http://192.0.2.254:8000/$$SIDE/"
+# It counts its start outside its volumes and in its log, and reports it. The test's reply says that it is counted.
+REPORT = (
+    "echo >> /count; n=$$(wc -l < /count); echo start $$n; "
+    "busybox wget -qO /dev/null http://192.0.2.254:8000/$$n/$$SIDE/"
+)
 SERVER = "exec sleep 9999"
 ONE_SHOTS = ("seed", "migrate", "restore")
 

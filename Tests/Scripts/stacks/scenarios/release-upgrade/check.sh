@@ -67,6 +67,10 @@ touch "$work/end"
 wait "$client"
 check "no request was lost" not grep -B 2 lost "$work/requests"
 check "no task was replaced" diff <(echo "$running") <(containers)
+container=$(engine 1 ps -qf name=shop_web)
+check "a container of 0.4.0 writes outside its volumes" web sh -c 'echo kept > /outside'
+check "its service restarts" waggle_on 1 project restart web
+check "it has that container and file" prints "^kept $container$" echo "$(web cat /outside) $(engine 1 ps -qf name=shop_web)"
 VERSION=2 check "a change is deployed" waggle_on 1 deploy
 eventually "each replica has its name" has_names
 check "the project restarts" waggle_on 1 project restart

@@ -12,7 +12,6 @@ tasks() { docker stack ps -qf desired-state=running "$1" | sort; }
 nodes() { docker service ps -f desired-state=running --format '{{.Node}}' "$1" | sort -u | xargs; }
 
 ATTACHABLE=false check "the project is deployed" up
-said '^note: a restart or reboot starts a new container'
 check "its network is in 172.16.0.0/12" prints '^172\.16\.1' address shop-app-1
 for n in 1 2 3; do
     eventually "shop-app-$n is that replica" resolves "shop-app-$n" "$(address "shop-app-$n")"
@@ -32,8 +31,7 @@ check "a worker refuses it" refuses 'on a manager' on 2 kill -s HUP mydb
 before=$(address mydb)
 old=$(on 2 ps -qf name=shop_db)
 check "a task crashes" docker kill -s USR2 mydb
-is_replaced() { on 2 ps -qf name=shop_db | grep -v "$old"; }
-eventually "and is replaced" is_replaced
+eventually "and starts again in its container" prints '^2$' eval "on 2 logs $old | grep -c started"
 eventually "at its address" inside wget -qO- "http://$before/hostname"
 
 starts() { grep -c 'started$' "$work/$1.logs"; }
@@ -41,15 +39,15 @@ followers=()
 for release in compose2 conda; do
     "$root/.build-tools/$release/bin/docker-compose" logs -f &> "$work/$release.logs" < /dev/null &
     followers+=($!)
-    eventually "$release follows the logs" prints '^5$' starts "$release"
+    eventually "$release follows the logs" prints '^6$' starts "$release"
 done
 "$root/.build-tools/compose2/bin/docker-compose" stats --format '{{.Name}} {{.MemUsage}}' &> "$work/stats" < /dev/null &
 followers+=($!)
 before=$(address mydb)
 check "the project restarts" waggle_on 1 project restart
 check "at the same addresses" test "$(address mydb)" = "$before"
-for release in compose2 conda; do eventually "$release follows the new tasks' logs" prints '^10$' starts "$release"; done
-eventually "and their use of memory" prints "$(docker service ps -qf desired-state=running shop_db).* [1-9].*iB /" tail -n 7 "$work/stats"
+for release in compose2 conda; do eventually "$release follows the new tasks' logs" prints '^11$' starts "$release"; done
+eventually "and their use of memory" prints "shop_db.* [1-9].*iB /" tail -n 7 "$work/stats"
 kill "${followers[@]}"
 
 for filter in name=mydb 'name=^/?my.b$' label=com.docker.compose.service=db; do
