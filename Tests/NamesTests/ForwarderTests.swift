@@ -33,12 +33,17 @@ struct ForwarderTests {
         bench.advance(milliseconds: 399)
         #expect(bench.sent.map { $0.upstream } == [Bench.upstream(1)])
         bench.advance(milliseconds: 2)
-        #expect(bench.sent.map { $0.upstream } == [Bench.upstream(1), Bench.upstream(2)])
+        #expect(bench.sent.map { $0.upstream } == [1, 2, 1].map { Bench.upstream($0) })
+        #expect("\(bench.sent[2].question.name)" == "localhost", "a probe")
         bench.advance(milliseconds: 3598)
         #expect(bench.failures[client] == nil)
         bench.advance(milliseconds: 2)
         #expect(bench.failures[client] == .noReply)
-        #expect(bench.sent.count <= Forwarder.attemptsMax)
+        #expect(
+            bench.sent.count { $0.question.name == bench.sent[0].question.name }
+                <= Forwarder.attemptsMax
+        )
+        bench.advance(milliseconds: 1500)
         #expect(Set(bench.closed) == Set(bench.sent.map { $0.number }))
     }
 

@@ -125,7 +125,7 @@ struct UpstreamQuirkTests {
         #expect(bench.answers[first]?.code == 0)
     }
 
-    @Test("a negative answer waits for at most one second")
+    @Test("a negative answer waits one second for an upstream that answers nothing")
     func denialIsDue() throws {
         var bench = Bench()
         let client = bench.ask(try Bench.question(Bench.group(2), "nope.example"))
@@ -144,6 +144,8 @@ struct UpstreamQuirkTests {
         bench.handle(.reply(attempt: bench.sent[1].number, Bench.denial))
         bench.handle(.reply(attempt: bench.sent[0].number, Bench.code(5)))
         #expect(bench.answers[client]?.code == 3)
+        // The probe's.
+        bench.handle(.reply(attempt: bench.sent[2].number, Bench.code(5)))
         #expect(bench.forwarder.inFlight == 0)
     }
 

@@ -9,6 +9,8 @@ package struct ForwardRoute: Sendable {
     var passesAuthentic = false
     /// Whether the name exists here, so that it never gets NXDOMAIN.
     var isNameKnown = false
+    /// Whether other servers can send queries to that sandbox.
+    var isOfListener = false
     /// The sandbox that asks.
     var sandbox = ""
 
@@ -33,9 +35,8 @@ package struct ForwardRoute: Sendable {
 /// A query that was forwarded, kept until its reply arrives.
 package struct ForwardQuestion: Sendable {
     struct Logged: Sendable {
-        let sandbox: String
-        let client: SocketEndpoint
-        let isStream: Bool
+        let asker: QueryLogEntry.Asker
+        let taps: [QueryTap]
     }
 
     /// What few queries have; on the heap, so that the others are quick to copy.
@@ -87,7 +88,7 @@ package struct ForwardQuestion: Sendable {
         set { more = More(newValue, logged) }
     }
 
-    /// Sandbox and client for the query log; nil if the query is not logged.
+    /// Nil unless a reader takes the query.
     var logged: Logged? {
         get { more?.logged }
         set { more = More(chain, newValue) }

@@ -92,7 +92,7 @@ package enum ForwardedReply {
         while at < cut.bytes {
             let (ttlAt, end) = reply.record(at: at)
             out.append(bytes: reply.body, at..<ttlAt)
-            out.append(uint32: aged(reply.body, at: ttlAt, age))
+            out.append(uint32: aged(reply.body, at: ttlAt, age, max: reply.ttlMax))
             out.append(bytes: reply.body, ttlAt + 4..<end)
             at = end
         }
@@ -141,13 +141,14 @@ package enum ForwardedReply {
     }
 
     /// The TTL at an offset, reduced by the reply's age.
-    static func aged(_ body: [UInt8], at offset: Int, _ age: Age) -> UInt32 {
+    static func aged(_ body: [UInt8], at offset: Int, _ age: Age, max limit: UInt32) -> UInt32 {
         if age.isStale { return staleTTL }
         let ttl =
             UInt32(body[offset]) << 24 | UInt32(body[offset + 1]) << 16
             | UInt32(body[offset + 2]) << 8 | UInt32(body[offset + 3])
         // RFC 2181 §8: the highest bit means 0.
-        return ttl > UInt32(Int32.max) || ttl < age.seconds ? 0 : ttl - age.seconds
+        let life = min(ttl, limit)
+        return ttl > UInt32(Int32.max) || life < age.seconds ? 0 : life - age.seconds
     }
 
     private static func extendedError(_ reply: UpstreamReply, _ age: Age) -> ExtendedError? {

@@ -11,8 +11,16 @@ final class SocketOpening: Sendable {
     let attempt: Forwarder.Attempt
     private let inbox: WorkerInbox
     private let opened = Mutex<Descriptor?>(nil)
-    /// The socket's port, or why there is no socket; nil if the namespace no longer exists.
-    let outcome = Mutex<Result<UInt16, SystemError>?>(nil)
+    let outcome = Mutex(Outcome.unreachable)
+
+    enum Outcome {
+        case opened(port: UInt16)
+        case failed(SystemError)
+        /// The namespace no longer exists, or has no way to the upstream.
+        case unreachable
+        /// The worker opens a socket to the host's stub instead.
+        case byHost
+    }
 
     init(_ attempt: Forwarder.Attempt, for inbox: WorkerInbox) {
         self.attempt = attempt
@@ -25,9 +33,11 @@ final class SocketOpening: Sendable {
     static func socket(
         _ attempt: Forwarder.Attempt,
         port: inout UInt16,
+        byHost: Bool = false,
         random: () -> UInt16
     ) throws(SystemError) -> Descriptor {
-        let upstream = attempt.upstream
+        var upstream = attempt.upstream
+        if byHost, let stub = upstream.stub { upstream = Upstream(stub.address, scope: stub.scope) }
         port = random()
         if attempt.transport == .stream {
             return try Sockets.stream(connectedTo: upstream.address, scope: upstream.scope)
@@ -53,16 +63,32 @@ final class SocketOpening: Sendable {
     }
 
     /// Opens the socket and passes it to the worker.
-    func carryOut(random: () -> UInt16) {
+    ///
+    /// `host`: a socket in the daemon's namespace.
+    func carryOut(host: NetlinkSocket?, random: () -> UInt16) {
+        defer { inbox.post(.opened(self)) }
+        if let stub = attempt.upstream.stub {
+            if Self.leavesByHost(host, stub.routers) { return outcome.withLock { $0 = .byHost } }
+            if stub.address == attempt.upstream.address { return }
+        }
         do throws(SystemError) {
             var port: UInt16 = 0
             var socket: Descriptor? = try Self.socket(attempt, port: &port, random: random)
             opened.withLock { $0 = socket.take() }
-            outcome.withLock { [port] in $0 = .success(port) }
+            outcome.withLock { [port] in $0 = .opened(port: port) }
         } catch {
-            outcome.withLock { $0 = .failure(error) }
+            outcome.withLock { $0 = .failed(error) }
         }
-        inbox.post(.opened(self))
+    }
+
+    /// Whether the calling thread's namespace sends its outbound traffic straight to the host.
+    private static func leavesByHost(_ host: NetlinkSocket?, _ routers: [IPAddress]) -> Bool {
+        // No packet is sent, and only a default route has this address (RFC 5737).
+        guard
+            let router = try? NetlinkSocket(.routes).route(to: IPv4Address(198, 51, 100, 251))
+                .router
+        else { return false }
+        return routers.contains(.v4(router)) || (try? host?.route(to: router).isLocal) == true
     }
 
     /// Passes no socket to the worker, because the namespace no longer exists.
@@ -131,6 +157,8 @@ final class SocketOpener: Sendable {
         else { return }
         var events: [Poller.Event] = []
         var random = RandomPool()
+        // Before the thread enters any other namespace.
+        let host = try? NetlinkSocket(.routes)
         while true {
             guard (try? poller.wait(milliseconds: -1, into: &events)) != nil else { return }
             signal.clear()
@@ -141,7 +169,7 @@ final class SocketOpener: Sendable {
             for job in jobs {
                 let socket = state.withLock { $0.sandboxes[job.slot] }
                 if let socket, Self.enter(socket) {
-                    job.opening.carryOut { random.port() }
+                    job.opening.carryOut(host: host) { random.port() }
                 } else {
                     job.opening.giveUp()
                 }

@@ -34,11 +34,11 @@ extension UpstreamClient {
         done.question.route.adapt(&reply)
         counters.add(.forwardAnswers)
         counters.addGiven(reply.code, slot: done.slot)
-        note(done, reply.code, source, at: now)
+        counters.forwarding.note(from: done.since, to: now)
         if reply.answerCount == 0, !reply.isTruncated {
             noteFailure(of: done.question, code: reply.code)
         }
-        outbox.add(for: done.client) {
+        queue(for: done.client, done.question, from: source, since: done.since, at: now) {
             ForwardedReply.append(reply, age, for: done.question, to: &$0)
         }
     }
@@ -62,9 +62,11 @@ extension UpstreamClient {
     mutating func deliver(_ error: ExtendedError, to done: Waiting, at now: Moment) {
         counters.add(ResponseCode.servFail)
         counters.sandboxes.add(.servFail, 1, slot: done.slot)
-        note(done, UInt16(ResponseCode.servFail.rawValue), .upstream, at: now)
+        counters.forwarding.note(from: done.since, to: now)
         noteFailure(of: done.question, code: UpstreamReply.servFailCode)
-        outbox.add(for: done.client) { $0 += ForwardedReply.failure(error, for: done.question) }
+        queue(for: done.client, done.question, from: .upstream, since: done.since, at: now) {
+            $0 += ForwardedReply.failure(error, for: done.question)
+        }
     }
 
     private func noteFailure(of question: ForwardQuestion, code: UInt16) {
@@ -73,27 +75,22 @@ extension UpstreamClient {
         inbox.failedQueries.note(labels.span, from: question.route.sandbox, code: code)
     }
 
-    /// Records how long a client has waited and writes its log entry, if any.
-    func note(
-        _ done: Waiting,
-        _ code: UInt16,
-        _ source: QueryLogEntry.Source,
-        at now: Moment
+    /// Puts the reply that `write` appends into the outbox, and passes it to the query's readers.
+    mutating func queue(
+        for client: Client,
+        _ question: ForwardQuestion,
+        from source: QueryLogEntry.Source,
+        since: Moment,
+        at now: Moment,
+        _ write: (inout [UInt8]) -> Void
     ) {
-        counters.forwarding.note(from: done.since, to: now)
-        guard let logged = done.question.logged, let log = inbox.queryLog else { return }
-        let (question, section) = (done.question, done.question.question)
-        let isWritten = log.write(
-            sandbox: logged.sandbox,
-            client: logged.client,
-            labels: section.span.extracting(0..<section.count - 5),
-            type: question.type,
-            code: UInt8(code & 15),
-            isStream: logged.isStream,
-            source: source,
-            microseconds: (now.nanoseconds &- done.since.nanoseconds) / 1000
-        )
-        counters.add(isWritten ? .queriesLogged : .queryLogDropped)
+        let start = outbox.bytes.count
+        outbox.add(for: client, write)
+        guard let logged = question.logged else { return }
+        let (reply, took) = (Array(outbox.bytes[start...]), now.nanoseconds &- since.nanoseconds)
+        for tap in logged.taps {
+            tap.write(reply.span, to: logged.asker, source: source, nanoseconds: took, counters)
+        }
     }
 
     /// Answers from the cached reply for an alias's target; false if an upstream must be asked.

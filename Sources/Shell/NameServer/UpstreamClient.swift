@@ -20,6 +20,8 @@ struct UpstreamClient: ~Copyable {
         let question: ForwardQuestion
         let slot: Int
         let since: Moment
+        /// The upstream from whose address this query has come while that had the same question.
+        var echoed: SocketEndpoint?
     }
 
     let counters: WorkerCounters
@@ -197,7 +199,7 @@ struct UpstreamClient: ~Copyable {
             slot: slot
         )
         counters.add(.forwarded)
-        let waiter = Waiting(
+        var waiter = Waiting(
             client: client,
             question: question,
             slot: slot,
@@ -205,6 +207,13 @@ struct UpstreamClient: ~Copyable {
         )
         if question.hasChain || hasOpenAliases, answerFromCache(asked, for: waiter, at: now) {
             return
+        }
+        if question.route.isOfListener, case .datagram(_, let from, _) = client,
+            forwarder.isAsking(asked)
+        {
+            waiter.echoed = asked.group.upstreams.map(\.address).first {
+                $0.address == from.address || $0.address.isLoopback && from.address.isLoopback
+            }
         }
         nextClient += 1
         let id = Forwarder.ClientID(number: nextClient)
@@ -300,9 +309,11 @@ struct UpstreamClient: ~Copyable {
         // Another upstream may have answered meanwhile.
         guard forwarder.isWaiting(for: number) else { return }
         let outcome = opening.outcome.withLock { $0 }
-        if case .success(let port) = outcome, let descriptor = opening.take() {
+        if case .opened(let port) = outcome, let descriptor = opening.take() {
             start(opening.attempt, descriptor, port: port, poller, at: now)
-        } else if case .failure(let error) = outcome {
+        } else if case .byHost = outcome {
+            openOnHost(opening.attempt, poller, at: now)
+        } else if case .failed(let error) = outcome {
             fail(opening.attempt, error, at: now)
         } else {
             counters.add(.upstreamUnreachable)
@@ -353,6 +364,9 @@ struct UpstreamClient: ~Copyable {
             deliver(reply, age, to: done, at: now)
         case .fail(let client, let failure):
             guard let done = waiting.remove(client.number) else { return }
+            if let upstream = done.echoed, failure != .limit {
+                inbox.echoes.withLock { $0[upstream] = now }
+            }
             counters.add(failure == .limit ? .forwardLimited : .forwardFailures)
             deliver(ExtendedError(failure), to: done, at: now)
         }
@@ -371,9 +385,19 @@ struct UpstreamClient: ~Copyable {
             )
             return
         }
+        openOnHost(attempt, poller, at: now)
+    }
+
+    private mutating func openOnHost(
+        _ attempt: Forwarder.Attempt,
+        _ poller: borrowing Poller,
+        at now: Moment
+    ) {
         do throws(SystemError) {
             var port: UInt16 = 0
-            let socket = try SocketOpening.socket(attempt, port: &port) { sockets.random.port() }
+            let socket = try SocketOpening.socket(attempt, port: &port, byHost: true) {
+                sockets.random.port()
+            }
             start(attempt, socket, port: port, poller, at: now)
         } catch {
             fail(attempt, error, at: now)

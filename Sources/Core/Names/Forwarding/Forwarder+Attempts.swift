@@ -18,11 +18,20 @@ extension Forwarder {
     /// Sends the next attempt in turn, unless the limit is reached.
     mutating func askNext(_ exchange: Exchange, at now: Moment) {
         guard exchange.asked < Self.attemptsMax else { return }
-        let place = exchange.order[exchange.asked % exchange.order.count]
-        let round = exchange.asked / exchange.order.count
+        let upstreams = exchange.question.group.upstreams
+        var next = (
+            upstream: upstreams[exchange.order[exchange.asked % exchange.order.count]], round: 0
+        )
+        if exchange.asked >= exchange.order.count {
+            let silent = exchange.order.map { upstreams[$0] }.filter {
+                exchange.turns.failed[$0] == nil
+            }
+            .map { (upstream: $0, round: max(1, turns(of: $0, in: exchange).count)) }
+            guard let least = silent.min(by: { $0.round < $1.round }) else { return }
+            next = least
+        }
         exchange.asked += 1
-        let upstream = exchange.question.group.upstreams[place]
-        send(exchange, to: upstream, over: .datagram, round: round, at: now)
+        send(exchange, to: next.upstream, over: .datagram, round: next.round, at: now)
     }
 
     /// Sends the question also to an upstream that is down, if a probe is due, to see whether it
@@ -32,6 +41,10 @@ extension Forwarder {
         let first = attempts[exchange.open[0]]?.upstream
         for upstream in exchange.question.group.upstreams
         where upstream != first && health[upstream]?.isDueForProbe(at: now) == true {
+            // The client's name may be one that hangs there, so every other probe has its own.
+            if health[upstream]?.takesOwnProbe() == true {
+                return sendOwnProbe(to: upstream, beside: exchange.question, at: now)
+            }
             change(upstream) { $0.isProbed = true }
             send(exchange, to: upstream, over: .datagram, round: 0, isProbe: true, at: now)
             return
@@ -79,10 +92,14 @@ extension Forwarder {
         outputs.append(.send(attempt))
         if isProbe { return }
         // The timeout doubles with each round over the list.
-        let wait = min(
+        var wait = min(
             state.waitMilliseconds << UInt64(min(round, 4)),
             UpstreamHealth.waitMillisecondsMax
         )
+        // The next upstream's reply, and that to a probe, have to come within this one's second.
+        if exchange.asked < exchange.order.count {
+            wait = min(wait, UpstreamHealth.firstMilliseconds)
+        }
         let patience = transport == .stream ? UpstreamHealth.waitMillisecondsMax : wait
         silences.insert(
             Timer(

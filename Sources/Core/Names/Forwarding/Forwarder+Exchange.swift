@@ -35,9 +35,7 @@ extension Forwarder {
         /// Upstreams that do not recurse, and the reply of one of them.
         var lame: [Upstream] = []
         var lameReply: UpstreamReply?
-        /// A denial that is held back until the upstreams listed before its sender have had time
-        /// to reply.
-        var denial: (reply: UpstreamReply, upstream: Upstream)?
+        var turns = Turns()
         /// Whether its reply stays out of the cache: that was flushed since, or has the answer already.
         var isOutdated = false
         var sawReply = false
@@ -54,12 +52,21 @@ extension Forwarder {
             order.removeAll(keepingCapacity: true)
             waiters.removeAll(keepingCapacity: true)
             open.removeAll(keepingCapacity: true)
-            if truncated != nil || lameReply != nil || denial != nil || !plain.isEmpty {
-                (truncated, lameReply, denial, plain, lame) = (nil, nil, nil, [], [])
+            if truncated != nil || lameReply != nil || !plain.isEmpty {
+                (truncated, lameReply, plain, lame) = (nil, nil, [], [])
             }
+            if turns.held != nil || !turns.failed.isEmpty { turns = Turns() }
             (asked, strange, extendedError) = (0, 0, nil)
             (isOutdated, sawReply, isLooped, hasStale) = (false, false, false, false)
         }
+    }
+
+    /// What the upstreams of an exchange have said so far.
+    struct Turns {
+        /// The reply of the earliest upstream that has given one, while others before it may still answer.
+        var held: (reply: UpstreamReply, upstream: Upstream)?
+        /// Those that will not answer, and whether they have refused the name.
+        var failed: [Upstream: Bool] = [:]
     }
 
     struct OpenAttempt {

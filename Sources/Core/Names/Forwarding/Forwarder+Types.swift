@@ -127,7 +127,7 @@ extension Forwarder {
     package enum WakeReason: Sendable {
         case attemptSilent
         case clientImpatient
-        case denialDue
+        case turnOver
         case exchangeOver
         case queueOver
     }

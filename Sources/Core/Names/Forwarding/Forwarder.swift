@@ -9,9 +9,9 @@ import HeapModule
 ///   from one socket; a late reply to an earlier attempt still counts.
 /// - Upstreams are asked in the given order, since a second one often knows fewer names than the
 ///   first; upstreams that are down come last. When an upstream is silent for longer than usual,
-///   the next one is asked as well (a hedged attempt), and the first conclusive reply wins.
-/// - A denial counts only after every upstream listed before its sender has had time to reply: the
-///   first upstream often knows names that the others deny.
+///   the next one is asked as well (a hedged attempt).
+/// - A reply counts only after every upstream listed before its sender has had time to give one
+///   (`Forwarder+Order.swift`).
 /// - After a truncated reply the same server is asked again over TCP. The same happens after
 ///   several mismatched replies, which indicate forgery (RFC 5452 §9).
 /// - Every question is answered or fails within `exchangeMilliseconds`, before the client's usual
@@ -34,9 +34,6 @@ package struct Forwarder: ~Copyable, Engine {
     package static let strangeMax = 3
     /// An upstream that was silent for less than this has not failed; another one was faster.
     static let silenceMilliseconds: UInt64 = 400
-    /// A denial waits this long for the upstreams listed before its sender, counted from the start
-    /// of the exchange.
-    package static let denialMilliseconds: UInt64 = 1000
 
     /// Ended exchanges that are kept for later questions.
     private static let sparesMax = 64
@@ -73,6 +70,11 @@ package struct Forwarder: ~Copyable, Engine {
     /// Whether a reply to this attempt is still expected.
     package func isWaiting(for attempt: UInt64) -> Bool { attempts.contains(attempt) }
 
+    /// Whether an equal question is open.
+    package func isAsking(_ question: Question) -> Bool {
+        shared[SharedKey(name: question.name, selector: question.selector)] != nil
+    }
+
     /// All upstreams asked so far, in a fixed order.
     package var reports: [UpstreamReport] {
         health.map { UpstreamReport($0, $1) }.sorted { $0.upstream < $1.upstream }
@@ -94,12 +96,14 @@ package struct Forwarder: ~Copyable, Engine {
         case .unreachable(let attempt):
             guard let open = closed(attempt) else { return }
             change(open.upstream) { $0.failed(at: now) }
+            open.exchange.turns.failed[open.upstream] = false
             moveOn(open.exchange, at: now)
         case .noSocket(let attempt):
             lackedSocket(attempt, at: now)
         case .looped(let attempt):
             guard let open = closed(attempt) else { return }
             change(open.upstream) { $0.looped(at: now) }
+            open.exchange.turns.failed[open.upstream] = false
             open.exchange.isLooped = true
             moveOn(open.exchange, at: now)
         }
@@ -112,20 +116,20 @@ package struct Forwarder: ~Copyable, Engine {
             ends.removeMin()
             switch timer.reason {
             case .exchangeOver:
-                if let exchange = exchanges[timer.subject] { giveUp(exchange, at: now) }
+                if let exchange = exchanges[timer.subject], !settle(exchange, isOver: true, at: now)
+                {
+                    giveUp(exchange, at: now)
+                }
             case .clientImpatient:
                 if let exchange = exchanges[timer.subject] { answerStale(exchange, at: now) }
-            case .denialDue:
-                if let exchange = exchanges[timer.subject] {
-                    _ = settleDenial(exchange, isDue: true, at: now)
-                }
+            case .turnOver:
+                if let exchange = exchanges[timer.subject] { _ = settle(exchange, at: now) }
             case .attemptSilent, .queueOver: break
             }
         }
         while let timer = silences.min, timer.moment <= now {
             silences.removeMin()
-            // The next upstream is asked too, but a late reply of the silent one still counts.
-            if let open = attempts[timer.subject] { askNext(open.exchange, at: now) }
+            if let open = attempts[timer.subject] { noteSilence(of: open, at: now) }
         }
         serveQueue(at: now)
         forgetTimers()
@@ -253,28 +257,36 @@ package struct Forwarder: ~Copyable, Engine {
             var probe = attempts[exchange.open[place]]
         else { return }
         let attempt = exchange.open.remove(at: place)
-        let own = Exchange(exchange.question)
+        probe.exchange = beginProbe(exchange.question, at: now)
+        probe.exchange.open = [attempt]
+        attempts.set(attempt, to: probe)
+    }
+
+    /// An exchange without clients, retries and a place in the cache.
+    mutating func beginProbe(_ question: Question, at now: Moment) -> Exchange {
+        let own = Exchange(question)
         nextNumber += 1
-        own.begin(exchange.question, number: nextNumber, at: now)
-        own.open = [attempt]
+        own.begin(question, number: nextNumber, at: now)
         own.asked = Self.attemptsMax
         own.isOutdated = true
-        probe.exchange = own
-        attempts.set(attempt, to: probe)
         exchanges.set(own.number, to: own)
         addLoad(1, to: own.question.sandbox)
         let limit = now.advanced(milliseconds: UpstreamHealth.waitMillisecondsMax)
         ends.insert(Timer(moment: limit, subject: own.number, reason: .exchangeOver))
+        return own
     }
 
     /// An attempt failed: asks the next upstream, or gives up when none is left.
     mutating func moveOn(_ exchange: Exchange, at now: Moment) {
-        // A held denial may have waited for this attempt.
-        if settleDenial(exchange, isDue: false, at: now) { return }
+        // A held reply may have waited for this attempt.
+        if settle(exchange, at: now) { return }
         if exchange.asked < exchange.order.count {
             askNext(exchange, at: now)
         } else if exchange.open.isEmpty {
             giveUp(exchange, at: now)
+        } else if exchange.open.allSatisfy({ isOverdue($0, at: now) }) {
+            // No timer is left that would ask the silent ones again.
+            askNext(exchange, at: now)
         }
     }
 
@@ -362,8 +374,9 @@ package struct Forwarder: ~Copyable, Engine {
         addLoad(-1, to: question.sandbox)
         for attempt in exchange.open {
             guard let open = attempts.remove(attempt) else { continue }
+            if open.isProbe { change(open.upstream) { $0.isProbed = false } }
             if open.isProbe || now.milliseconds(since: open.sentAt) >= Self.silenceMilliseconds {
-                change(open.upstream) { $0.failed(at: now) }
+                change(open.upstream) { $0.stayedSilent(since: exchange.since, at: now) }
             }
             outputs.append(.close(attempt: attempt))
         }

@@ -8,7 +8,7 @@ package import Base
 /// - A denial is cached for its name and type only. It is not validated here, and many servers
 ///   wrongly deny names that have other types or names below them.
 /// - An expired entry stays for a day as *stale*, for use when no upstream can be reached (RFC
-///   8767).
+///   8767). A substitute does not.
 /// - A failure is cached for one second, then two, then four (RFC 9520 §3.2).
 ///
 /// Untrusted clients choose the names, so their hash is keyed.
@@ -143,7 +143,7 @@ package struct ReplyCache: ~Copyable {
 
     private func isCached(_ place: Int, at now: Moment) -> Bool {
         let until = entries[place].freshUntil
-        if entries[place].failures > 0 { return until > now }
+        if entries[place].failures > 0 || entries[place].reply.isSubstitute { return until > now }
         return until.advanced(milliseconds: Self.staleMilliseconds) > now
     }
 
@@ -197,6 +197,12 @@ package struct ReplyCache: ~Copyable {
         name: DomainName? = nil,
         at now: Moment
     ) {
+        // A prefetch must not replace what the right upstream has said.
+        if reply.isSubstitute, !isEmpty, let old = place(key, selector), entries[old].failures == 0,
+            !entries[old].reply.isSubstitute, entries[old].freshUntil > now
+        {
+            return
+        }
         let seconds = min(reply.lifetimeSeconds, secondsMax)
         if seconds == 0 {
             // The old reply must not be used any more, not even as stale.

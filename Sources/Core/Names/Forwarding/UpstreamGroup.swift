@@ -18,6 +18,16 @@ package struct Upstream: Hashable, Comparable, Sendable {
     package let isStreamOnly: Bool
     /// Whether a container engine may run it, as podman does at the gateway of a network.
     package var isEngines = false
+    /// Set for a server that a sandbox asks only while its traffic does not leave by the host.
+    package var stub: HostStub?
+
+    /// A server that only the host reaches, and that serves a sandbox whose traffic leaves by the host.
+    package struct HostStub: Hashable, Sendable {
+        package let address: SocketEndpoint
+        package let scope: InterfaceScope?
+        /// The routers that lead straight to the host, beside its own addresses.
+        package let routers: [IPAddress]
+    }
 
     package init(
         _ address: SocketEndpoint,
@@ -32,10 +42,10 @@ package struct Upstream: Hashable, Comparable, Sendable {
     }
 
     /// Whether it is a resolver on the same machine, which has its own cache.
-    package var isStub: Bool { address.address.isLoopback }
+    package var isStub: Bool { address.address.isLoopback || stub != nil }
 
     /// The names of an engine's resolver change at any moment, whatever their TTL; dockerd's runs in the sandbox.
-    var isCached: Bool { !isEngines && !(isStub && source != .host) }
+    var isCached: Bool { !isEngines && (stub != nil || !isStub || source == .host) }
 
     /// Hashes the address only: upstreams that differ only in other fields are rare, and every
     /// question needs several hashes.
@@ -56,7 +66,10 @@ package struct Upstream: Hashable, Comparable, Sendable {
     /// The daemon's namespace sorts before those of sandboxes.
     private var order: (String, String, Int) {
         let place = if case .sandbox(let name) = source { name } else { "" }
-        return (place, scope?.description ?? "", (isStreamOnly ? 2 : 0) + (isEngines ? 1 : 0))
+        return (
+            place, scope?.description ?? "",
+            (stub == nil ? 0 : 4) + (isStreamOnly ? 2 : 0) + (isEngines ? 1 : 0)
+        )
     }
 }
 

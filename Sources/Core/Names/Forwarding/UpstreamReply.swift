@@ -20,7 +20,10 @@ package struct UpstreamReply: Hashable, Sendable {
     package var isBare = false
     /// Whether it is the empty reply of a server that is neither authoritative nor recursive
     /// (AA=0, RA=0, no SOA record), such as a referral.
-    package var isLame = false
+    package var isLame: Bool {
+        get { standing == .lame }
+        set { standing = newValue ? .lame : .usual }
+    }
     /// The INFO-CODE of the reply's extended error (RFC 8914).
     package var extendedError: UInt16?
     /// The lowest TTL of the answer's records in seconds; nil without records.
@@ -32,6 +35,14 @@ package struct UpstreamReply: Hashable, Sendable {
     package var isOpenAlias = false
     /// A further limit for caching it, from its other records and from how its aliases end.
     package var secondsMax = UInt32.max
+    /// Whether a later upstream has given it in place of one that was silent or has failed.
+    package var isSubstitute: Bool {
+        get { standing == .substitute }
+        set { standing = newValue ? .substitute : .usual }
+    }
+    private var standing = Standing.usual
+
+    private enum Standing { case usual, lame, substitute }
 
     package init(
         body: [UInt8] = [],
@@ -62,6 +73,13 @@ package struct UpstreamReply: Hashable, Sendable {
     package static let servFailCode: UInt16 = 2
     package static let notImpCode: UInt16 = 4
     package static let nxDomainCode: UInt16 = 3
+    private static let refusedCode: UInt16 = 5
+
+    /// The highest TTL that clients get.
+    package var ttlMax: UInt32 { isSubstitute ? 5 : .max }
+
+    /// Whether its sender does not serve this name, as opposed to failing at it.
+    var isRefusal: Bool { code == Self.refusedCode || isLame }
 
     /// Whether it settles the question: an answer or a denial.
     ///
@@ -86,11 +104,11 @@ package struct UpstreamReply: Hashable, Sendable {
     package var lifetimeSeconds: UInt32 {
         if isTruncated || !isConclusive { return 0 }
         if code == Self.noErrorCode, denialTTL == nil, let answerTTL {
-            return min(answerTTL, secondsMax, Self.answerSecondsMax)
+            return min(answerTTL, secondsMax, ttlMax, Self.answerSecondsMax)
         }
         // RFC 2308 §5: a denial without a SOA record is not cached.
         guard let denialTTL else { return 0 }
-        return min(denialTTL, answerTTL ?? .max, secondsMax, Self.denialSecondsMax)
+        return min(denialTTL, answerTTL ?? .max, secondsMax, ttlMax, Self.denialSecondsMax)
     }
 
     /// Limit for cached answers, whatever their TTL: one hour.

@@ -32,6 +32,7 @@ package struct FoundSettings: Hashable, Sendable {
     package var upstreams: [UpstreamChoice]
     /// Whether the file sets `ndots`.
     package var hasNdots: Bool
+    package var search: [DomainName] = []
     /// The names of the container's hosts file.
     package var hosts = ExtraHosts()
 
@@ -57,6 +58,10 @@ package struct UpstreamRoutes: Hashable, Sendable {
     package let defaults: [UpstreamChoice]
     /// Domains with their own upstreams, for every sandbox; the longest match wins.
     package let domains: [Domain]
+    /// The servers that the host's stub asks, as far as they are known.
+    package var behindStub: [UpstreamChoice] = []
+    /// The search domains of containers without their own: the engine's, or else the host's.
+    package var search: [DomainName] = []
 
     package init(defaults: [UpstreamChoice], domains: [Domain] = []) {
         self.defaults = defaults
