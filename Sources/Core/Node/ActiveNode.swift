@@ -87,8 +87,15 @@ package struct ActiveNode: ~Copyable {
     private var outputs = Deque<Output>()
     /// Since when the leader does not list this node among the managers, in an open session.
     private(set) var unlistedSince: Moment?
-    /// Whether the leader may not have read yet that the node leaves.
+    /// Whether the leader may not have read yet that the node leaves, or that its engine has stopped.
     private(set) var isTelling = false
+    private var lastLook = LastLook.none
+
+    /// The look before the daemon stops.
+    private enum LastLook { case none, open, foundProblem }
+
+    /// The node, if it has told its managers at the last look that it cannot run tasks.
+    var stoppedNode: NodeID? { lastLook == .foundProblem ? member?.id : nil }
 
     init(
         _ member: Member,
@@ -185,6 +192,14 @@ package struct ActiveNode: ~Copyable {
         handle(.session(.leave), at: now)
     }
 
+    /// Looks once more before the daemon stops: managers wait for a node whose engine has stopped first.
+    mutating func prepareStop() {
+        guard session.isOpen, work != nil, !isTelling else { return }
+        lastLook = .open
+        isTelling = true
+        outputs.append(.look)
+    }
+
     private static func managers(of member: Member, _ orders: NodeOrders) -> [String] {
         var known = orders.swarm?.managers.map(\.address) ?? []
         if known.isEmpty { known = member.managers }
@@ -212,6 +227,7 @@ package struct ActiveNode: ~Copyable {
                 lookSoon(at: now)
             } else if case .disconnected(let problem) = input {
                 engineProblem = problem
+                lookSoon(at: now)
             }
             work?.handle(input, at: now)
         case .network(let input):
@@ -227,6 +243,12 @@ package struct ActiveNode: ~Copyable {
             if let description = facts.description(isNew: isNew) {
                 session.handle(.described(description), at: now)
             }
+            guard lastLook == .open else { break }
+            lastLook = .none
+            isTelling = facts.problem != nil && session.isOpen
+            guard isTelling else { break }
+            lastLook = .foundProblem
+            session.handle(.close, at: now)
         }
         collect(at: now)
     }

@@ -12,6 +12,8 @@ package struct GossipNote: Hashable, Sendable {
     package var closedManagers: [SocketEndpoint]
     /// Whether the node cannot open the address of the zone for clients outside.
     package var isZoneClosed = false
+    /// Whether it has no session with a leader.
+    package var lacksLeader = false
     /// Nil from a version that does not tell.
     package var ports: PortNote?
 
@@ -25,13 +27,15 @@ package struct GossipNote: Hashable, Sendable {
         let count = Int(bytes.first ?? 0)
         let text = String(decoding: bytes.dropFirst().prefix(count), as: UTF8.self)
         closedManagers = text.split(separator: " ").compactMap { SocketEndpoint($0) }
-        isZoneClosed = (bytes.dropFirst(1 + count).first ?? 0) & 1 == 1
+        let flags = bytes.dropFirst(1 + count).first ?? 0
+        (isZoneClosed, lacksLeader) = (flags & 1 != 0, flags & 2 != 0)
         ports = PortNote(bytes.dropFirst(2 + count))
     }
 
     /// Empty for an empty note.
     package var bytes: [UInt8] {
-        let rest: [UInt8] = ports.map { [isZoneClosed ? 1 : 0] + $0.bytes } ?? []
+        let flags: UInt8 = (isZoneClosed ? 1 : 0) | (lacksLeader ? 2 : 0)
+        let rest: [UInt8] = ports.map { [flags] + $0.bytes } ?? []
         var text: [UInt8] = []
         for word in closedManagers.map({ "\($0) ".utf8 })
         where text.count + word.count + rest.count < Self.bytesMax { text += word }

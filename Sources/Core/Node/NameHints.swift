@@ -8,6 +8,7 @@ package struct NameHints: Sendable {
         let serviceName: String
         let network: String
         let names: [String]
+        let stack: String
     }
 
     private var known: [Known] = []
@@ -26,7 +27,8 @@ package struct NameHints: Sendable {
                         service: $0.id,
                         serviceName: $0.name,
                         network: network,
-                        names: [$0.name] + $0.aliases
+                        names: [$0.name] + $0.aliases,
+                        stack: $0.stack
                     )
                 }
             }
@@ -42,7 +44,8 @@ package struct NameHints: Sendable {
                         service: service.id,
                         serviceName: service.name,
                         network: network,
-                        names: [service.name] + aliases
+                        names: [service.name] + aliases,
+                        stack: service.spec.annotations.stack
                     )
                 )
             }
@@ -51,12 +54,13 @@ package struct NameHints: Sendable {
 
     /// The likely reasons why a container cannot resolve a name.
     ///
-    /// `networks`: those of the container. `others`: further names that it resolves.
+    /// `networks`: those of the container. `others`: further names that it resolves. `stack`: its own.
     package func hints(
         for text: String,
         on networks: [String],
         isMissing: Bool,
-        others: [String]
+        others: [String],
+        stack: String = ""
     ) -> [String] {
         var name = Self.service(in: text, on: networks)
         // `db.1` is a task of `db`, and `db.back` may be `db` on a network of others.
@@ -71,21 +75,25 @@ package struct NameHints: Sendable {
             networks.contains { $0.lowercased() == one.network.lowercased() }
         }
         let matches = known.filter { $0.names.contains { $0.lowercased() == name } }
-        if let near = matches.first(where: isShared) { return tasks(of: near) }
+        let own = matches.filter { stack != "" && $0.stack == stack }
+        if let near = (own + matches).first(where: isShared) { return tasks(of: near) }
         guard isMissing, !others.contains(name) else { return [] }
         if name == AskedName.host {
             return ["only Docker Desktop defines this name; \(AskedName.hostAdvice(service: nil))"]
         }
-        if let far = matches.first {
-            let own = matches.filter { $0.service == far.service && $0.network != "" }.map(
-                \.network
-            )
-            let place = own.isEmpty ? "no network" : "the network \(own.joined(separator: ", "))"
-            return [
-                "the service \(far.serviceName) is on \(place), and this container is on "
+        var seen: Set<ServiceID> = []
+        let far = (own.isEmpty ? matches : own).filter { seen.insert($0.service).inserted }
+        if !far.isEmpty {
+            return far.prefix(5).map { one in
+                let places = matches.filter { $0.service == one.service && $0.network != "" }.map(
+                    \.network
+                )
+                let place =
+                    places.isEmpty ? "no network" : "the network \(places.joined(separator: ", "))"
+                return "the service \(one.serviceName) is on \(place), and this container is on "
                     // Unordered: not these; it is an array.
                     + "\(networks.joined(separator: ", ")); connect both to one network"
-            ]
+            }
         }
         let similar = Spelling.nearest(
             to: name,

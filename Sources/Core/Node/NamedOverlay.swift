@@ -18,6 +18,14 @@ package struct NamedOverlay: Sendable {
         self.state = state
     }
 
+    /// The name of the overlay network that a user may have misspelt.
+    package static func nearest(to name: DomainName, in state: ClusterState) -> String? {
+        Spelling.nearest(
+            to: "\(name)",
+            among: state.allNetworks.filter { $0.spec.isOverlay && !$0.spec.isIngress }.map(\.name)
+        )
+    }
+
     /// The names and aliases of its services.
     package var serviceNames: Set<DomainName> {
         let texts = state.allServices.flatMap { service in

@@ -33,11 +33,22 @@ extension NodeLifecycle {
             phase = Phase(member)
             return true
         case .stopping(let id):
-            guard isStopped() else { return false }
+            guard haveManagersHeard() || isDue(steps.notBefore, at: now), isStopped() else {
+                return false
+            }
             phase = .stopped
             put(.reply(id, nil))
             return false
         }
+    }
+
+    /// Whether the leader knows what the node has said last; on this node, it has to store that first.
+    private mutating func haveManagersHeard() -> Bool {
+        guard node?.isTelling != true else { return false }
+        guard let id = node?.stoppedNode, let view = manager?.view, view.isLeading else {
+            return true
+        }
+        return view.state.node(id)?.description?.problem != nil
     }
 
     /// Whether nothing runs; otherwise it begins to stop the next part.

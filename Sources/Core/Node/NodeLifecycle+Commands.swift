@@ -21,6 +21,8 @@ extension NodeLifecycle {
         case (.stop, _):
             for command in abandon() { put(.reply(command, .stopping)) }
             interrupt(for: .stopping(id))
+            steps.notBefore = now.advanced(milliseconds: Rules.farewell)
+            node?.prepareStop()
         case (.start, _): wait(id, for: .started, at: now)
 
         case (.create(let new), .inactive): phase = .creating(id, .preparing(new))

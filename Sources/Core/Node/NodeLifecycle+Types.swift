@@ -122,7 +122,7 @@ extension NodeLifecycle {
         /// For containers to be removed, and the same while the container engine does not answer.
         static let removal: UInt64 = 60_000
         static let removalWithoutEngine: UInt64 = 2_000
-        /// For the leader to read that the node leaves.
+        /// For the leader to read that the node leaves, or that its engine has stopped.
         static let farewell: UInt64 = 2_000
         /// Before a failed step is repeated.
         static let retry: UInt64 = 1_000

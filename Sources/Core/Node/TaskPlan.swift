@@ -203,6 +203,11 @@ package struct TaskPlan: Sendable {
             stack: task.template.value.serviceAnnotations.stack
         )
         request.owner?.hosts = ExtraHosts(hostsText)
+        request.owner?.search = (spec.container?.dns?.search ?? []).compactMap {
+            try? DomainName($0)
+        }
+        request.owner?.hasOwnRoutes =
+            standalone != nil || spec.container?.administersNetwork == true
         if let project = standalone?.setup.project {
             request.owner?.stack = Sandbox.Owner.projectPrefix + project.name
             request.owner?.projectNames = project.names.compactMap { try? DomainName($0) }
@@ -252,6 +257,7 @@ package struct TaskPlan: Sendable {
                 aliases += own.flatMap(\.aliases)
             } else {
                 let service = task.template.value.serviceAnnotations.name
+                if task.origin != nil { aliases.append(task.engineName) }
                 if task.slot > 0 { aliases.insert("\(service).\(task.slot)", at: 0) }
                 // The first replica's name is its service's alias; see `DeclaredService.firstReplica`.
                 if task.slot > 1, !network.spec.isIngress, let own = task.containerName {

@@ -66,6 +66,9 @@ package struct SimulatedMachine: Machine {
     package func serve(_ zone: ZoneAnswers?) {}
     package func announce(isZoneClosed: Bool) {}
     package func sandboxes() -> [SandboxReport] { [] }
+    package func queries(
+        _ filter: QueryFilter
+    ) -> @Sendable () -> (entries: [QueryLogEntry], lost: Int) { { ([], 0) } }
     package func explain(
         _ name: DomainName,
         _ type: RecordType,

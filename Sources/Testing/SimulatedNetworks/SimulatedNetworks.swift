@@ -30,6 +30,7 @@ package struct SimulatedNetworks: TaskNetworks {
 
     package func follow(_ settings: EngineSettings) {}
     package func waitUntilReady() {}
+    package func vacate(for plan: TaskPlan) {}
     package func ports(of task: TaskID) -> [NodePort: UInt16] { [:] }
     package func serve(_ plan: TaskPlan, of task: TaskID, _ pid: Int32) {}
     package func announce(

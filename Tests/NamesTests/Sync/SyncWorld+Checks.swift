@@ -33,6 +33,9 @@ extension SyncWorld {
             if backends.mapValues(Set.init) != services.mapValues({ Set($0.map(\.address)) }) {
                 return "\(id) has the backends \(backends)"
             }
+            if ask("nosuch", on: machine, network) == .failure {
+                return "\(id) fails unknown names"
+            }
             if daemon.backends["\(id)"]?.basis != .table { return "\(id) is not ready" }
         }
         let nodes = Set(machines.filter { $0 !== machine }.map(\.address.address))
@@ -40,6 +43,28 @@ extension SyncWorld {
             return "it only hears \(daemon.heard.keys)"
         }
         return nil
+    }
+
+    enum Answer: Equatable {
+        case addresses(Int), denial, failure
+    }
+
+    /// What a client on one network of a machine gets for a name.
+    func ask(_ name: String, on machine: SyncMachine, _ network: Int) -> Answer {
+        guard let daemon = machine.daemon else { return .failure }
+        let sandbox = Sandbox(
+            name: "s",
+            place: .namespace(path: ""),
+            networks: [Self.names[network]]
+        )
+        var key = NameKey(seed: daemon.registry.seed)
+        key.load(SyncTask.name(name))
+        let view = daemon.registry.view(of: sandbox, asking: [])
+        switch view.verdict(key, type: .a, in: daemon.registry.tables) {
+        case .answer(let handle): return .addresses(Int(handle.set.count))
+        case .refuse: return .failure
+        default: return .denial
+        }
     }
 
     /// Waits until every machine is right, and records an issue if that takes longer.

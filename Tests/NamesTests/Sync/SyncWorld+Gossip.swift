@@ -39,7 +39,9 @@ extension SyncWorld {
         case .event(let event):
             let alive = event.node.flatMap { gossip.membership.table[$0]?.alive }
             gossip.tables.handle(.membership(event, alive: alive), at: now)
-            gossip.events.append(MemberNews(event, meta: alive?.meta ?? [], at: now))
+            var news = MemberNews(event, meta: alive?.meta ?? [], at: now)
+            news.lacksLeader = news.meta.count > gossip.own.meta.count
+            gossip.events.append(news)
             if event.node != nil { note("n\(machine.place): \(event)") }
         case .resolve, .left: break
         }

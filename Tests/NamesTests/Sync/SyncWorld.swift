@@ -90,7 +90,9 @@ final class SyncWorld {
     // MARK: Daemons
 
     /// Starts a daemon, which begins to gossip and finds its containers in either order.
-    func start(_ machine: SyncMachine) {
+    ///
+    /// `wasJustHere`: as the files of a short restart say.
+    func start(_ machine: SyncMachine, wasJustHere: Bool = false) {
         guard machine.daemon == nil else { return }
         note("n\(machine.place) starts")
         let daemon = SyncDaemon()
@@ -104,7 +106,7 @@ final class SyncWorld {
             daemon.swarm.tunnel = machine.address.address
             daemon.handle(.swarm(daemon.swarm), at: now)
             daemon.handle(.applied(daemon.registry.follow(swarm: [Self.names[0]])), at: now)
-            startGossip(on: machine)
+            startGossip(on: machine, wasJustHere: wasJustHere)
         }
         later(below(300)) { [self] in
             guard machine.daemon === daemon else { return }
@@ -116,18 +118,19 @@ final class SyncWorld {
     }
 
     /// The first machine is the manager, whose address all know.
-    private func startGossip(on machine: SyncMachine) {
+    private func startGossip(on machine: SyncMachine, wasJustHere: Bool = false) {
         count.runs += 1
         let gossip = SyncGossip(on: machine, run: count.runs, seed: generator.next(), at: now)
         let seeds = ([machines[0].address] + machine.earlierMembers).filter {
             $0 != machine.address
         }
-        let run = TableSync.Run(
+        var run = TableSync.Run(
             own: gossip.own.node,
             meta: gossip.own.meta,
             isOfSwarm: true,
             expectsOthers: !machine.earlierMembers.isEmpty
         )
+        run.wasJustHere = wasJustHere
         machine.daemon?.gossip = gossip
         gossip.membership.handle(.join(seeds.map { .address($0) }), at: now)
         runGossip(of: machine)

@@ -88,6 +88,142 @@ struct TableSyncTests {
         }
     }
 
+    @Test("without any UDP, new names and removals reach all nodes within 40 s", arguments: [2, 5])
+    func streamsOnly(machines: Int) {
+        for seed in Self.seeds(4) {
+            let world = swarm(seed, machines: machines)
+            world.loss.datagrams = 100
+            for _ in 0..<3 {
+                let machine = world.machines[world.below(machines)]
+                world.remove(machine.tasks[0], from: machine)
+                world.addTask(to: machine, network: 0, service: 0)
+                world.expectRest(within: 40_000)
+            }
+        }
+    }
+
+    @Test("while a member owes its table, no name is denied or cut down to the local tasks")
+    func missingTable() {
+        for seed in Self.seeds(6) {
+            let world = swarm(seed)
+            let (machine, name) = (world.machines[0], world.machines[1].tasks[1].id)
+            world.stop(machine)
+            world.streamLoss = 100
+            world.start(machine)
+            for step in 0..<200 {
+                if step == 100 { world.streamLoss = 0 }
+                world.advance(milliseconds: 100)
+                // Until then, queries wait in their sockets.
+                if step < 40, machine.daemon?.sync.hasCaughtUp == false { continue }
+                #expect([.failure, .addresses(1)].contains(world.ask(name, on: machine, 1)))
+                #expect(
+                    [.failure, .addresses(3)].contains(world.ask("tasks.web0", on: machine, 1))
+                )
+            }
+            #expect(machine.daemon?.sync.hasCaughtUp == true)
+            world.expectRest(within: 35_000)
+        }
+    }
+
+    @Test(
+        "a node's tasks leave the answers only if another member has a leader",
+        arguments: [1, 3]
+    )
+    func leaderless(count: Int) {
+        let world = swarm(1)
+        // No node misses its leader sooner after its first session.
+        world.advance(milliseconds: 10_000)
+        func tasks() -> SyncWorld.Answer { world.ask("tasks.web0", on: world.machines[2], 1) }
+        for machine in world.machines.prefix(count) {
+            guard let daemon = machine.daemon, let gossip = daemon.gossip else { continue }
+            daemon.swarm.isIsolated = true
+            daemon.handle(.swarm(daemon.swarm), at: world.now)
+            // Any note stands for that flag here.
+            gossip.membership.handle(.update(meta: gossip.own.meta + [0, 2]), at: world.now)
+            world.runGossip(of: machine)
+            world.advance(milliseconds: 2_400)
+            #expect(tasks() == .addresses(3))
+        }
+        world.advance(milliseconds: 10_000)
+        #expect(tasks() == .addresses(count == 1 ? 2 : 3))
+    }
+
+    @Test(
+        "before its first session, a node's tasks stay in the answers only after a short restart",
+        arguments: [true, false]
+    )
+    func firstSession(wasJustHere: Bool) throws {
+        let world = swarm(1)
+        func tasks() -> SyncWorld.Answer { world.ask("tasks.web0", on: world.machines[2], 1) }
+        world.stop(world.machines[1])
+        world.start(world.machines[1], wasJustHere: wasJustHere)
+        try #require(world.machines[1].daemon).swarm.isIsolated = true
+        world.advance(milliseconds: 3_000)
+        #expect(tasks() == .addresses(wasJustHere ? 3 : 2))
+        world.advance(milliseconds: 5_000)
+        #expect(tasks() == .addresses(2))
+    }
+
+    @Test(
+        "through restarts, a lost leader and closed UDP, no client is denied a running task's name",
+        arguments: Seeds.of(UInt64(1)...40, atLeast: 4)
+    )
+    func neverDenied(seed: UInt64) {
+        let world = swarm(seed)
+        world.advance(milliseconds: 10_000)
+        var (startedAt, lacksLeader) = (world.machines.map { _ in Moment.zero }, false)
+        func tellLeader(_ machine: SyncMachine) {
+            guard let daemon = machine.daemon, let gossip = daemon.gossip,
+                daemon.swarm.isIsolated != lacksLeader
+            else { return }
+            daemon.swarm.isIsolated = lacksLeader
+            daemon.handle(.swarm(daemon.swarm), at: world.now)
+            gossip.membership.handle(
+                .update(meta: gossip.own.meta + (lacksLeader ? [0, 2] : [])),
+                at: world.now
+            )
+            world.runGossip(of: machine)
+        }
+        func ask(for milliseconds: Int) {
+            for _ in 0..<milliseconds / 50 {
+                world.advance(milliseconds: 50)
+                for machine in world.machines {
+                    tellLeader(machine)
+                    let isHeld =
+                        machine.daemon?.sync.hasCaughtUp == false
+                        && world.now.milliseconds(since: startedAt[machine.place]) < 4_000
+                    if isHeld { continue }
+                    let wrong = (world.machines.map { ($0.tasks[1].id, 1) } + [("tasks.web0", 3)])
+                        .filter {
+                            ![.failure, .addresses($1)].contains(world.ask($0, on: machine, 1))
+                        }
+                    if wrong.isEmpty { continue }
+                    Issue.record("n\(machine.place) lacks \(wrong): \(world.transcript.suffix(14))")
+                    return
+                }
+            }
+        }
+        for _ in 0..<8 {
+            switch world.below(4) {
+            case 0:
+                lacksLeader.toggle()
+                world.note("no leader: \(lacksLeader)")
+            case 1:
+                world.loss.datagrams = world.loss.datagrams == 0 ? 100 : 0
+                world.note("lost datagrams: \(world.loss.datagrams)")
+            default:
+                let machine = world.machines[world.below(3)]
+                // Only a datagram announces a restart.
+                world.loss.datagrams = 0
+                world.joinDelay = [1, 400, 1_200][world.below(3)]
+                world.stop(machine)
+                startedAt[machine.place] = world.now
+                world.start(machine, wasJustHere: true)
+            }
+            ask(for: 3_000 + world.below(9_000))
+        }
+    }
+
     @Test("the restart of one daemon takes no running task from any kernel")
     func noGap() {
         for seed in Self.seeds(12) {

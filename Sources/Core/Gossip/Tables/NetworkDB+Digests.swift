@@ -41,6 +41,7 @@ extension NetworkDB {
     }
 
     mutating func receiveAck(_ bytes: [UInt8], from node: NodeName, at now: Moment) {
+        if streamSyncAt != nil { nodes[node]?.lacksDatagrams = false }
         guard let other = nodes[node], other.capabilities.contains(.ackDigest),
             rules.extensions.contains(.digests)
         else { return }

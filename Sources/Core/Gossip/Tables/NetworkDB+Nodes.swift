@@ -21,8 +21,12 @@ extension NetworkDB {
             let time = networkClock.tick()
             broadcastToAll(.node(NodeEvent(.join, own, at: time)), at: now)
             askWhereAlone(at: now)
-        case .suspected, .conflict, .incompatible, .joinFailed, .joinRefused,
-            .datagramsLost, .isolated, .restarting:
+        case .datagramsLost(let node):
+            guard rules.extensions.contains(.digests) else { break }
+            nodes[node]?.lacksDatagrams = true
+            streamSyncAt = streamSyncAt ?? now
+        case .suspected, .conflict, .incompatible, .joinFailed, .joinRefused, .isolated,
+            .restarting:
             break
         }
     }

@@ -89,6 +89,7 @@ extension NetworkDB {
         networks[id]?.isAlone = false
         networks[id]?.isSynced = false
         networks[id]?.joining = AttachedNetwork.Joining()
+        if !joiners.contains(id) { joiners.append(id) }
         askNext(for: id, at: now)
     }
 
@@ -158,7 +159,8 @@ extension NetworkDB {
     }
 
     mutating func lookAtJoining(at now: Moment) {
-        for id in order {
+        joiners = joiners.filter { networks[$0]?.joining != nil }
+        for id in joiners {
             guard let joining = networks[id]?.joining, joining.until <= now else { continue }
             askNext(for: id, at: now)
         }
@@ -167,7 +169,7 @@ extension NetworkDB {
 
     var nextJoining: Moment? {
         var next = questions.due
-        for id in order {
+        for id in joiners {
             guard let until = networks[id]?.joining?.until else { continue }
             next = next.map { min($0, until) } ?? until
         }
@@ -405,6 +407,25 @@ extension NetworkDB {
         let over = waits.filter { $0.until <= now }
         waits.removeAll { $0.until <= now }
         counts.bulkTimeouts += over.count
+    }
+
+    /// Exchanges whole tables with a few of the nodes that no datagram reaches.
+    mutating func syncOverStreams(at now: Moment) {
+        let deaf = active.filter { nodes[$0]?.lacksDatagrams == true }
+        streamSyncAt = deaf.isEmpty ? nil : now.advanced(milliseconds: rules.bulkSyncInterval / 3)
+        let partners = deaf.map { partner in
+            (
+                partner,
+                order.filter {
+                    networks[$0]?.isLeaving == false && nodes[partner]?.isAttached(to: $0) == true
+                }
+            )
+        }
+        for (partner, common) in partners.filter({ !$1.isEmpty }).shuffled(using: &generator)
+            .prefix(3)
+        {
+            askForAll(of: common, partner, at: now)
+        }
     }
 
     /// Exchanges whole tables with one node for each network, except with nodes that compare

@@ -68,6 +68,10 @@ package struct NetworkDB: ~Copyable, Engine {
 
     // Syncing
     var bulkSyncAt: Moment
+    /// Nil while datagrams reach all nodes.
+    var streamSyncAt: Moment?
+    /// The networks that may still be waiting for their first tables; those that were left stay for long.
+    var joiners: [NetworkID] = []
     var waits: [Wait] = []
     var questions = Questions()
     /// Requests of nodes that membership does not know yet.
@@ -210,6 +214,7 @@ package struct NetworkDB: ~Copyable, Engine {
         if waits.contains(where: { $0.until <= now }) { giveUpWaiting(at: now) }
         lookAtJoining(at: now)
         if bulkSyncAt <= now { beginBulkSyncs(at: now) }
+        if let at = streamSyncAt, at <= now { syncOverStreams(at: now) }
         if let at = ackAt, at <= now { sendAck(at: now) }
         if reapAt <= now { reap(at: now) }
         endHandovers(at: now)
@@ -234,6 +239,7 @@ package struct NetworkDB: ~Copyable, Engine {
         consider(gossipAt, .gossip)
         consider(waits.map(\.until).min(), .answer)
         consider(bulkSyncAt, .bulkSync)
+        consider(streamSyncAt, .bulkSync)
         consider(nextJoining, .answer)
         consider(ackAt, .answer)
         consider(previousRuns.map(\.until).min(), .previousRun)

@@ -40,6 +40,8 @@ struct TableNode: Sendable {
     /// What its note adds to the member digest.
     var noteHash: UInt64 = 0
     var isDegraded = false
+    /// Whether it answers only over TCP, so that neither broadcasts nor digests may pass.
+    var lacksDatagrams = false
     /// When it should be back, as it announced.
     var backBy: Moment?
     var attachments: [NetworkID: Attached] = [:]

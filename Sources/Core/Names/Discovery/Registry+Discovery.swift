@@ -289,7 +289,7 @@ extension Registry {
         let empty = NetworkTable(network: network, seed: seed)
         let fresh = empty.following(
             update.edits(to: empty, from: sources(network, state)),
-            subnets: state.subnets,
+            subnets: state.declaredSubnets,
             denial: compiler.denial(network, policy.negativeTTL)
         )
         let differences = tables[state.table].differences(from: fresh)

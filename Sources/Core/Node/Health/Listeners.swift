@@ -27,10 +27,7 @@ package struct Listeners: Sendable {
         guard ports.contains(where: { $0.transport == .tcp }) || !self.exposed.isEmpty,
             !ports.contains(where: { $0.transport == .sctp }), !assignment.isOnHost(task),
             let container = task.template.value.spec.container,
-            !container.security.contains(.privileged),
-            !container.capabilitiesAdded.contains(where: {
-                ["NET_ADMIN", "CAP_NET_ADMIN", "ALL"].contains($0.uppercased())
-            })
+            !container.administersNetwork
         else { return nil }
         func addresses(onIngress: Bool) -> [IPAddress] {
             task.attachments.filter {
@@ -161,5 +158,15 @@ package struct Listeners: Sendable {
             ),
             port: port
         )
+    }
+}
+
+extension ContainerSpec {
+    /// Whether its programs may change the container's routes and firewall.
+    var administersNetwork: Bool {
+        security.contains(.privileged)
+            || capabilitiesAdded.contains {
+                ["NET_ADMIN", "CAP_NET_ADMIN", "ALL"].contains($0.uppercased())
+            }
     }
 }

@@ -124,6 +124,7 @@ extension ControlState {
                 logger.warning("\(text)", metadata: details.mapValues { .string($0) })
             }
         }
+        gossip.releaseQueries(of: server)
     }
 }
 

@@ -138,7 +138,9 @@ actor GossipControl {
         }
         var plan = try GossipPlan(configuration, settings)
         plan.warnings += warnings
-        plan.earlierMembers = (stored == nil ? [] : files.members()).map { .address($0) }.filter {
+        plan.earlierMembers = (stored == nil && settings.join.isEmpty ? [] : files.members()).map {
+            .address($0)
+        }.filter {
             !settings.join.contains($0)
         }
         advertised = plan.settings.advertised.map(\.address).flatMap {

@@ -69,6 +69,14 @@ package struct GossipFiles: Sendable {
         return TableTimes(networks: networks, tables: tables, isFinal: isFinal)
     }
 
+    /// Whether a run has saved them within five seconds; managers replace no task of a node that was away for less.
+    var areTimesFresh: Bool {
+        let saved =
+            (try? FileManager.default.attributesOfItem(atPath: timesPath))?[.modificationDate]
+            as? Date
+        return saved.map { (0..<5).contains(Date().timeIntervalSince($0)) } ?? false
+    }
+
     func keep(_ times: TableTimes) throws(SystemError) {
         let document: JSONValue = [
             "networks": .integer(times.networks), "tables": .integer(times.tables),

@@ -28,6 +28,7 @@ struct GossipPlan {
     /// One sentence each.
     var warnings: [Complaint] = []
     private(set) var passing = StartProblems()
+    private var wasJustHere = false
 
     /// `keys`: a swarm's; nil for the configured ones.
     ///
@@ -80,6 +81,7 @@ struct GossipPlan {
             case .networkdb:
                 let times = files.times()
                 passing.lacksTimes = times == nil
+                wasJustHere = files.areTimesFresh
                 settings.speakTables(times: (times ?? .none).next)
                 // The nanoseconds distinguish two starts if incarnations cannot be stored.
                 let boot = UInt64(incarnation) << 32 | UInt64(Clock.unixTime().nanoseconds)
@@ -147,12 +149,14 @@ struct GossipPlan {
     /// For the engine that reads the tables; nil without tables.
     var run: TableSync.Run? {
         guard hasTables else { return nil }
-        return TableSync.Run(
+        var run = TableSync.Run(
             own: settings.name,
             meta: settings.meta,
             isOfSwarm: isOfSwarm,
             expectsOthers: isReturning && !(join + earlierMembers).isEmpty
         )
+        run.wasJustHere = wasJustHere && isReturning
+        return run
     }
 
     /// Why gossip cannot run with the keys that commands have stored.

@@ -17,6 +17,11 @@ extension GossipService {
         }
     }
 
+    /// The note in a member's meta.
+    static func note(in meta: [UInt8]) -> GossipNote? {
+        NodeMeta(meta.span).map { GossipNote(meta.dropFirst($0.bytes.count)) }
+    }
+
     /// The swarm's members for the zone; nil if its gossip does not run.
     func zoneMembers() async -> ([ZoneMember], isIsolated: Bool)? {
         guard isOfSwarm, let members = try? await GossipNode.answer({ self.node.members($0) })
@@ -41,9 +46,7 @@ extension GossipService {
         else { return nil }
         var notes: [IPAddress: GossipNote] = [:]
         for member in members where member.state == .alive {
-            guard let address = member.address?.address, let fixed = NodeMeta(member.meta.span)
-            else { continue }
-            notes[address] = GossipNote(member.meta.dropFirst(fixed.bytes.count))
+            if let address = member.address?.address { notes[address] = Self.note(in: member.meta) }
         }
         return notes
     }

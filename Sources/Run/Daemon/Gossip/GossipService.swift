@@ -1,3 +1,4 @@
+import Node
 import SwarmCore
 import NodeRuntime
 import Base
@@ -61,8 +62,15 @@ final class GossipService: Sendable {
                 .map { String(decoding: $0.key, as: UTF8.self) }.sorted()
         }
 
-        /// Members that answer only over TCP; each is logged once.
-        var withoutDatagrams: Set<NodeName> = []
+        /// When members last answered only over TCP; each is logged once.
+        var withoutDatagrams: [NodeName: Moment] = [:]
+
+        /// The names of those that did so in one of the last rounds of probes.
+        func deaf(at now: Moment) -> [String] {
+            let limit = 30_000 + 3_000 * UInt64(metas.count)
+            let recent = withoutDatagrams.filter { now.milliseconds(since: $0.value) < limit }
+            return Set(recent.keys.map { names[$0] ?? "\($0)" }).sorted()
+        }
         /// Names claimed by two nodes.
         var conflicts: Set<NodeName> = []
         /// Metadata of the present members.
@@ -98,7 +106,7 @@ final class GossipService: Sendable {
         earlierMembers = plan.earlierMembers
         clocks =
             plan.hasTables
-            ? TableClocks(files, node, isOfSwarm: plan.isOfSwarm, logger) : nil
+            ? TableClocks(files, node, hasSeeds: plan.isOfSwarm || !plan.join.isEmpty, logger) : nil
         tableSync.open(keys)
         let told = plan.settings.advertised ?? node.endpoint
         let port = told.port == 0 ? node.endpoint.port : told.port
@@ -171,8 +179,10 @@ final class GossipService: Sendable {
             logger.warning("gossip: events were lost", metadata: ["count": "\(news.dropped)"])
         }
         for event in news.events { follow(event) }
-        let all = news.events.map {
-            MemberNews($0.event, meta: $0.member?.meta ?? [], at: $0.moment)
+        let all = news.events.map { event in
+            var news = MemberNews(event.event, meta: event.member?.meta ?? [], at: event.moment)
+            news.lacksLeader = isOfSwarm && Self.note(in: news.meta)?.lacksLeader == true
+            return news
         }
         return (all, news.dropped > 0)
     }
@@ -204,13 +214,13 @@ final class GossipService: Sendable {
         case .joined(let node):
             logger.info("member joined", metadata: about(node))
             // The first node of a cluster knows no other way back to its members.
-            if !isOfSwarm, state.withLock({ $0.metas.count }) == 1 { save() }
+            if state.withLock({ $0.metas.count }) == 1 { save() }
         case .died(let node):
             logger.warning("member died", metadata: about(node))
-            state.withLock { _ = $0.withoutDatagrams.remove(node) }
+            state.withLock { $0.withoutDatagrams[node] = nil }
         case .left(let node):
             logger.info("member left", metadata: about(node))
-            state.withLock { _ = $0.withoutDatagrams.remove(node) }
+            state.withLock { $0.withoutDatagrams[node] = nil }
         case .conflict(let node, let address):
             let isNews = state.withLock { $0.conflicts.insert(node).inserted }
             guard isNews else { return }
@@ -224,7 +234,9 @@ final class GossipService: Sendable {
                 metadata: ["address": "\(peer.map { "\($0)" } ?? "-")"]
             )
         case .datagramsLost(let node):
-            let isNews = state.withLock { $0.withoutDatagrams.insert(node).inserted }
+            let isNews = state.withLock {
+                $0.withoutDatagrams.updateValue(event.moment, forKey: node) == nil
+            }
             guard isNews else { return }
             logger.warning(
                 "member answers over TCP and not over UDP; open the UDP port in both directions",
@@ -325,6 +337,14 @@ final class GossipService: Sendable {
         all += conflicts.map { "gossip: two nodes claim the name \($0)" }
         all += claims.map {
             Complaint("gossip: two machines have the name \($0)", fix: "rename one of them")
+        }
+        if case let deaf = state.withLock({ $0.deaf(at: Clock.now()) }), !deaf.isEmpty {
+            all.append(
+                Complaint(
+                    "gossip: no UDP passes between this node and \(deaf.prefix(3).joined(separator: ", ")), so names take up to 40 s",
+                    fix: "open UDP port \(health.endpoint.port) in both directions"
+                )
+            )
         }
         return all.map { Problem(.gossip, $0) } + [silence].compactMap(\.self)
     }

@@ -35,7 +35,7 @@ extension TableTimes {
     }
 }
 
-/// Saves the tables' clocks, and in a swarm or after `waggle join` where some of the members are.
+/// Saves the tables' clocks, and in a cluster that this node returns to where some of the members are.
 actor TableClocks {
     /// The maximum number of addresses, by which the next start finds the others again.
     private static let membersMax = 8
@@ -46,13 +46,14 @@ actor TableClocks {
     private let node: GossipNode
     private let logger: Logger
     private var kept: TableTimes?
-    private let isOfSwarm: Bool
+    /// Whether a swarm or the configuration names other nodes.
+    private let hasSeeds: Bool
     private var aliveCount = 1
     private var turns = 0
 
-    init(_ files: GossipFiles, _ node: GossipNode, isOfSwarm: Bool, _ logger: Logger) {
+    init(_ files: GossipFiles, _ node: GossipNode, hasSeeds: Bool, _ logger: Logger) {
         self.files = files
-        self.isOfSwarm = isOfSwarm
+        self.hasSeeds = hasSeeds
         self.node = node
         self.logger = logger
     }
@@ -64,7 +65,7 @@ actor TableClocks {
         guard let counts = try? await GossipNode.answer({ self.node.counts($0) }),
             let tables = counts.tables
         else { return }
-        if isOfSwarm || files.hasJoined { await keepMembers(alive: counts.alive) }
+        if hasSeeds || files.hasJoined { await keepMembers(alive: counts.alive) }
         let times = TableTimes(tables, isFinal: isFinal)
         if times == kept || kept?.isFinal == true { return }
         do throws(SystemError) {
@@ -83,8 +84,9 @@ actor TableClocks {
         let others = members.filter { $0.state == .alive && !$0.isOwn }.compactMap(\.address)
         let addresses = Array(others.prefix(Self.membersMax))
         do throws(SystemError) {
-            // A node that is alone looks for those that it knew last.
-            if !addresses.isEmpty, addresses != files.members() {
+            // A node that is alone looks for those that it knew last, unless they have left.
+            let states = Set(members.filter { !$0.isOwn }.map(\.state))
+            if !addresses.isEmpty || states == [.left], addresses != files.members() {
                 try files.keep(members: addresses)
             }
             aliveCount = alive

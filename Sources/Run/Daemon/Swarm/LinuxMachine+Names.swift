@@ -50,6 +50,13 @@ extension LinuxMachine {
         }
     }
 
+    func queries(
+        _ filter: QueryFilter
+    ) async throws -> @Sendable () -> (entries: [QueryLogEntry], lost: Int) {
+        let reader = QueryReader(of: try await environment.loop.perform { $0.server }, filter)
+        return { reader.take() }
+    }
+
     func explain(
         _ name: DomainName,
         _ type: RecordType,

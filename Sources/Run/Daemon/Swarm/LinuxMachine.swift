@@ -117,7 +117,7 @@ final class LinuxMachine: Machine {
                 )
             }
         }
-        try? environment.loop.later { $0.follow(engineServers: []) }
+        try? environment.loop.later { $0.follow(engineServers: [], search: []) }
         // The configured gossip goes on if the node never took part in the swarm's.
         if node != nil || environment.gossip.service == nil { await environment.gossip.leave() }
     }

@@ -112,6 +112,12 @@ final class MemberNetworks: Sendable {
                     environment.gossip.announce { $0.closedManagers = closed }
                 }
             }
+            group.addTask { [node, environment] in
+                for await orders in node.orders.values() {
+                    let lacksLeader = orders.isIsolated || orders.trouble != nil
+                    environment.gossip.announce { $0.lacksLeader = lacksLeader }
+                }
+            }
             group.addTask { [environment, plane] in
                 for await ports in plane.servedPorts {
                     environment.gossip.announce { $0.ports = PortNote(ports) }
@@ -276,7 +282,7 @@ final class MemberNetworks: Sendable {
         tasks.names.declareServices()
         do {
             let known =
-                (orders.assignment?.allTasks ?? []).map(\.id)
+                (orders.assignment?.allTasks ?? []).map(\.containerTask)
                 + standalone.byContainer.values.map(\.id)
             try tasks.folders.removeAll(but: known)
             try tasks.gates.names.removeAll(but: known)

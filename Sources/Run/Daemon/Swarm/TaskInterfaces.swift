@@ -60,7 +60,9 @@ final class TaskInterfaces: TaskNetworks {
 
     func follow(_ settings: EngineSettings) async throws {
         isRemapped.publish(settings.isRemapped)
-        try await environment.loop.perform { $0.follow(engineServers: settings.dnsServers) }
+        try await environment.loop.perform {
+            $0.follow(engineServers: settings.dnsServers, search: settings.dnsSearch)
+        }
     }
 
     func serve(_ plan: TaskPlan, of task: TaskID, _ pid: Int32) async throws {
@@ -124,6 +126,11 @@ final class TaskInterfaces: TaskNetworks {
         return ports
     }
 
+    func vacate(for plan: TaskPlan) {
+        let legs = plan.container(pid: 1).legs
+        Task { [plane] in _ = await plane.change { $0.vacate(legs) } }
+    }
+
     func open(
         _ plan: TaskPlan,
         of task: SwarmTask,
@@ -135,7 +142,7 @@ final class TaskInterfaces: TaskNetworks {
         let owners = try OwnerMap(of: pid)
         if owners.isRemapped {
             try folders.remap(task, by: owners)
-            try gates.names.remap(task.id, by: owners)
+            try gates.names.remap(task.containerTask, by: owners)
         }
         try await waitForServices(task.id)
         try await gates.open(in: pid, after: plan.interfaceSettings)

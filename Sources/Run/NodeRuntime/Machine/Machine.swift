@@ -72,6 +72,12 @@ package protocol Machine: Sendable {
     func announce(isZoneClosed: Bool)
     /// The resolvers of this node.
     func sandboxes() async throws -> [SandboxReport]
+    /// Begins to watch their queries, until the result is dropped.
+    ///
+    /// Each call of it returns the new ones, and how many were lost.
+    func queries(
+        _ filter: QueryFilter
+    ) async throws -> @Sendable () -> (entries: [QueryLogEntry], lost: Int)
     /// How one of them answers a query, or how one would on the network with this name.
     func explain(
         _ name: DomainName,

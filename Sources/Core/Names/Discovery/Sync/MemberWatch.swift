@@ -7,6 +7,8 @@ package struct MemberNews: Sendable {
     /// The meta of the member that it is about.
     package let meta: [UInt8]
     package let moment: Moment
+    /// Whether the member says that it reaches no leader of its swarm.
+    package var lacksLeader = false
 
     package init(_ event: MembershipEvent, meta: [UInt8], at moment: Moment) {
         self.event = event
@@ -31,6 +33,33 @@ struct MemberWatch {
     var returning = ReturningNodes()
     /// The other nodes that have joined, until they are forgotten.
     var others: Set<NodeName> = []
+
+    /// The members that reach no leader.
+    private var leaderless: Set<NodeName> = []
+
+    /// Until then, a member's note may be old, since no datagram reaches it.
+    private var deafUntil: [NodeName: Moment] = [:]
+
+    /// Whether no other member is alive, or a live member is known to have a leader.
+    func mayHaveLeader(at now: Moment) -> Bool {
+        !hasCompany
+            || others.subtracting(absent).subtracting(leaderless).contains {
+                deafUntil[$0] ?? .zero <= now
+            }
+    }
+
+    mutating func noteLeader(_ news: MemberNews) {
+        switch news.event {
+        case .joined(let node) where news.lacksLeader, .updated(let node) where news.lacksLeader:
+            leaderless.insert(node)
+        case .joined(let node), .updated(let node): leaderless.remove(node)
+        case .datagramsLost(let node): deafUntil[node] = news.moment.advanced(milliseconds: 40_000)
+        case .reaped(let node):
+            leaderless.remove(node)
+            deafUntil[node] = nil
+        default: break
+        }
+    }
 
     /// Whether another node is there to send its tables.
     var hasCompany: Bool { !others.isSubset(of: absent) }

@@ -9,8 +9,7 @@ package struct SwarmTables: Hashable, Sendable {
     package var peers: [NetworkID: [[UInt8]: PeerRecord]] = [:]
     /// Where other nodes send the containers' traffic.
     package var tunnel: IPAddress?
-    /// Whether the swarm may have replaced this node's tasks, so that their endpoints are announced
-    /// as disabled.
+    /// Whether this node has reached no leader for so long that one may have replaced its tasks.
     package var isIsolated = false
     /// The data path addresses of the nodes whose endpoints stay as a last resort if they fall silent.
     package var trustedNodes: Set<IPAddress> = []

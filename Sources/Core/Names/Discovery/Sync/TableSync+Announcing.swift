@@ -52,8 +52,26 @@ extension TableSync {
             if new.peers[id] == nil { detachIfUnused(id) } else { attach(id) }
             announcePeers(in: id, after: old.peers[id] ?? [:])
         }
-        let changed = old.isIsolated == new.isIsolated ? [] : new.names.keys.sorted()
-        for network in Set(renamed + changed).sorted() { announceEndpoints(in: network, registry) }
+        for network in renamed { announceEndpoints(in: network, registry) }
+    }
+
+    /// Disables the endpoints of a node that is cut off from a leader, which may replace its tasks.
+    ///
+    /// Without any leader, no task is replaced. Members notice its loss some seconds apart. A daemon
+    /// that was away for a moment needs some time for its first session too.
+    mutating func reviewIsolation(_ registry: borrowing Registry, at now: Moment) {
+        let was = shown.isDisabled
+        if run != nil, swarm.isIsolated, members.mayHaveLeader(at: now) {
+            let due = shown.disabledAt ?? now.advanced(milliseconds: rules.leaderPatience)
+            let isUrgent =
+                now < shown.startingUntil ? run?.wasJustHere != true : !members.hasCompany
+            shown.isDisabled = was || isUrgent || due <= now
+            shown.disabledAt = shown.isDisabled ? nil : due
+        } else {
+            (shown.isDisabled, shown.disabledAt) = (false, nil)
+        }
+        guard was != shown.isDisabled, run != nil else { return }
+        for network in swarm.names.keys.sorted() { announceEndpoints(in: network, registry) }
     }
 
     // MARK: Networks
@@ -150,7 +168,7 @@ extension TableSync {
     func change(_ subject: OwnEndpoint, _ endpoint: Endpoint?) -> NetworkDB.OwnChange? {
         guard let id = swarm.id(of: subject.network), tables[id] != nil else { return nil }
         var record = endpoint.flatMap { $0.leadsSomewhere ? EndpointRecord($0) : nil }
-        if swarm.isIsolated, swarm.names[subject.network] != nil { record?.isDisabled = true }
+        if shown.isDisabled, swarm.names[subject.network] != nil { record?.isDisabled = true }
         var name = subject.id
         if tables[id]?.copies.contains(name) == true, let run { name += "@\(run.own)" }
         let key = EntryKey(.endpoints, Endpoint.entryKey(name).key)

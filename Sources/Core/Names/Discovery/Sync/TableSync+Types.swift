@@ -8,6 +8,8 @@ extension TableSync {
         package var savePeriod: UInt64 = 5_000
         /// How long the kernel keeps its backends after a start, while no other node is a member.
         package var patience: UInt64 = 10_000
+        /// How long a node without a leader keeps its endpoints while others still claim to have one.
+        package var leaderPatience: UInt64 = 6_000
         /// Before a new id is asked for again.
         package var retry: UInt64 = 5_000
         /// Table changes in one turn, so that commands do not wait long.
@@ -22,6 +24,8 @@ extension TableSync {
         let meta: [UInt8]
         let isOfSwarm: Bool
         let expectsOthers: Bool
+        /// Whether the run before it was alive so recently that managers cannot have replaced its tasks.
+        package var wasJustHere = false
 
         /// `expectsOthers`: whether the node was in this swarm before, and knew other nodes.
         package init(own: NodeName, meta: [UInt8], isOfSwarm: Bool, expectsOthers: Bool) {
@@ -114,6 +118,11 @@ extension TableSync {
         var outdated: Set<NetworkID> = []
         /// Until then, other nodes may only be slow to answer.
         var patientUntil: Moment?
+        /// Whether the endpoints on the swarm's networks are announced as disabled, and when they will be.
+        var isDisabled = false
+        var disabledAt: Moment?
+        /// Until then, a missing leader is that of the run's start.
+        var startingUntil = Moment.zero
     }
 
     /// What has changed in this turn.

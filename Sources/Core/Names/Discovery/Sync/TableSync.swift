@@ -50,6 +50,12 @@ package struct TableSync: ~Copyable {
         set { faults.lostNames = newValue }
     }
 
+    /// Whether the members' tables of all networks have arrived.
+    package var hasCaughtUp: Bool {
+        // Unordered: all have to.
+        run != nil && tables.values.allSatisfy { $0.progress == .complete }
+    }
+
     /// Problems with announcements.
     package var problems: [Complaint] {
         var all: [Complaint] = faults.unspeakable.sorted().map {
@@ -98,8 +104,7 @@ package struct TableSync: ~Copyable {
             takeBacklog(&registry, at: now)
         case .audit: beginAudit(isComplete: true, at: now)
         }
-        reviewHolds(&registry, at: now)
-        endTurn(registry)
+        endTurn(&registry, at: now)
     }
 
     /// Runs the work that is due by `now`.
@@ -114,15 +119,14 @@ package struct TableSync: ~Copyable {
             faults.nextIdentity = now.advanced(milliseconds: rules.retry)
             put(.replaceIdentity)
         }
-        reviewHolds(&registry, at: now)
-        endTurn(registry)
+        endTurn(&registry, at: now)
     }
 
     /// When to call `wake`; nil if nothing is pending.
     package var nextWake: Moment? {
         if !backlog.isEmpty { return .zero }
         return [
-            members.returning.nextWake, shown.patientUntil, nextAudit, nextSave,
+            members.returning.nextWake, shown.patientUntil, shown.disabledAt, nextAudit, nextSave,
             faults.nextIdentity, shown.holds.compactMapValues(\.until).values.min(),
         ]
         .compactMap { $0 }.min()
@@ -133,20 +137,32 @@ package struct TableSync: ~Copyable {
 
     mutating func put(_ output: Output) { outputs.append(output) }
 
-    private mutating func endTurn(_ registry: borrowing Registry) {
+    private mutating func endTurn(_ registry: inout Registry, at now: Moment) {
+        reviewHolds(&registry, at: now)
+        reviewIsolation(registry, at: now)
         announceCopies(registry)
         if !turn.inputs.isEmpty { put(.tables(turn.inputs)) }
         // A container that learns a name can use the address at once.
         showPeers()
         showBackends(of: registry)
+        // Unordered: the result is a set.
+        let missing = Set(tables.values.lazy.filter { $0.progress != .complete }.compactMap(\.name))
+        turn.effect.merge(registry.note(missing: !missing.isEmpty && hasLiveMembers ? missing : []))
         if turn.effect.isVisible { put(.names(turn.effect)) }
         turn = Turn()
+    }
+
+    /// Whether gossip has other members, may still find them, or fails to reach nodes that a leader calls ready.
+    private var hasLiveMembers: Bool {
+        members.hasCompany || run?.expectsOthers == true && shown.patientUntil != nil
+            || !swarm.isIsolated && swarm.trustedNodes.contains { $0 != swarm.tunnel }
     }
 
     // MARK: Runs
 
     private mutating func begin(_ new: Run, _ registry: borrowing Registry, at now: Moment) {
         run = new
+        shown.startingUntil = now.advanced(milliseconds: rules.leaderPatience)
         nextAudit = now.advanced(milliseconds: rules.auditPeriod)
         if new.expectsOthers { shown.patientUntil = now.advanced(milliseconds: rules.patience) }
         save(at: now)
@@ -196,7 +212,10 @@ package struct TableSync: ~Copyable {
         if hasNewMember, tables.values.contains(where: { $0.progress != .complete }) {
             turn.inputs.append(.syncWhereAlone)
         }
-        for news in all { followHolds(after: news.event, at: now) }
+        for news in all {
+            followHolds(after: news.event, at: now)
+            members.noteLeader(news)
+        }
         var verdicts = all.compactMap { members.judge($0) }
         for case .died(let node) in all.map(\.event) {
             // An earlier run may be given up after the next one has joined.
