@@ -174,6 +174,7 @@ struct WatchingTests {
                 #expect(entry["name"].text == "web.mynet" && entry["type"].text == "A")
                 #expect(entry["sandbox"].text == "box" && entry["client"].text == "127.0.0.1")
                 #expect(entry["rcode"].text == "NOERROR" && entry["source"].text == "local")
+                #expect(entry["addresses"].text.hasPrefix("10."))
                 #expect(entry["transport"].text == "udp" && entry["level"].text == "info")
             }
             let last = list[3]

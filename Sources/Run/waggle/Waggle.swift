@@ -35,7 +35,7 @@ package struct Waggle: AsyncParsableCommand {
                 subcommands: [
                     StatusCommand.self, DoctorCommand.self, UICommand.self, TopCommand.self,
                     RecordsCommand.self, ExplainCommand.self, DigCommand.self,
-                    QueryCommand.self, JournalCommand.self,
+                    QueryCommand.self, QueriesCommand.self, JournalCommand.self,
                 ]
             ),
             CommandGroup(

@@ -1,7 +1,7 @@
 import Base
-import DNSWire
 package import LinuxSystem
 package import Logging
+import Names
 import Synchronization
 
 /// Writes the query log on its own thread, so that a blocked log delays neither the workers nor
@@ -12,7 +12,7 @@ package final class QueryLogWriter: Sendable {
     /// Minimum interval between warnings about dropped entries.
     private static let warningMilliseconds: UInt64 = 10_000
 
-    private let server: NameServer
+    private let reader: QueryReader
     private let logger: Logger
     private let signal: WakeSignal
     private let isStopping = Atomic<Bool>(false)
@@ -21,15 +21,15 @@ package final class QueryLogWriter: Sendable {
     /// Starts to write the query log of the server's workers; nil if it is disabled.
     package static func start(for server: NameServer, _ logger: Logger) throws(SystemError) -> Self?
     {
-        if server.queryLogs.isEmpty { return nil }
-        let writer = Self(server, logger, try WakeSignal())
+        guard let reader = server.queryLog else { return nil }
+        let writer = Self(reader, logger, try WakeSignal())
         let thread = try PinnedThread(name: "waggle-queries") { writer.run() }
         writer.thread.withLock { $0 = thread }
         return writer
     }
 
-    private init(_ server: NameServer, _ logger: Logger, _ signal: WakeSignal) {
-        self.server = server
+    private init(_ reader: QueryReader, _ logger: Logger, _ signal: WakeSignal) {
+        self.reader = reader
         self.logger = logger
         self.signal = signal
     }
@@ -49,47 +49,45 @@ package final class QueryLogWriter: Sendable {
             return
         }
         var events: [Poller.Event] = []
-        var dropped: UInt64 = 0
+        var dropped = 0
         var warnedAt: Moment?
         while !isStopping.load(ordering: .relaxed) {
             // epoll_wait only fails for an invalid descriptor, and ours is valid.
             guard
                 (try? poller.wait(milliseconds: Self.pauseMilliseconds, into: &events)) != nil
             else { return }
-            drain()
+            dropped += drain()
             let now = Clock.now()
-            let sum = server.counters.reduce(0) { $0 &+ $1[.queryLogDropped] }
             if let warnedAt, now.milliseconds(since: warnedAt) < Self.warningMilliseconds {
                 continue
             }
-            if sum > dropped {
+            if dropped > 0 {
                 logger.warning(
                     "the query log is too slow and dropped queries; sample fewer",
-                    metadata: ["count": "\(sum - dropped)"]
+                    metadata: ["count": "\(dropped)"]
                 )
-                dropped = sum
+                dropped = 0
                 warnedAt = now
             }
         }
-        drain()
+        _ = drain()
     }
 
-    private func drain() {
-        for gossip in server.queryLogs {
-            while let entry = gossip.next() { write(entry) }
-        }
+    /// Returns the number of dropped entries.
+    private func drain() -> Int {
+        let (entries, lost) = reader.take()
+        for entry in entries { write(entry) }
+        return lost
     }
 
     private func write(_ entry: QueryLogEntry) {
-        let code = ResponseCode(rawValue: entry.code)?.mnemonic ?? "RCODE\(entry.code)"
-        var metadata: Logger.Metadata = [
-            "sandbox": "\(entry.sandbox)", "client": "\(entry.client.address)",
-            "name": "\(entry.name)", "type": "\(entry.type)", "rcode": "\(code)",
-            "transport": entry.isStream ? "tcp" : "udp", "source": "\(entry.source)",
+        let metadata: Logger.Metadata = [
+            "sandbox": "\(entry.asker.sandbox)", "client": "\(entry.asker.client.address)",
+            "name": "\(entry.name)", "type": "\(entry.type)", "rcode": "\(entry.code)",
+            "addresses": .string(entry.addresses.map { "\($0)" }.joined(separator: ",")),
+            "transport": entry.asker.isStream ? "tcp" : "udp", "source": "\(entry.source)",
+            "microseconds": "\(entry.microseconds)",
         ]
-        if let microseconds = entry.microseconds {
-            metadata["microseconds"] = "\(microseconds)"
-        }
         logger.info("query", metadata: metadata)
     }
 }

@@ -1,3 +1,4 @@
+import Base
 import Names
 
 /// Sampling rates of queries.
@@ -14,65 +15,67 @@ package struct WatchLimits: Hashable, Sendable {
     }
 }
 
-/// Samples queries and stores the results.
+/// Chooses the queries that are counted by name, and those that readers get.
 ///
-/// A query outside the sample costs one subtraction and one comparison; a sampled one costs no
-/// allocation.
+/// Without a reader, a query outside the sample costs a subtraction and two comparisons. None costs an allocation.
 struct QuestionWatch: ~Copyable {
     private let nameSample: Int
-    private let querySample: Int
     private var namesLeft: Int
-    private var queriesLeft: Int
-    /// Queries until the next sample, and the length of that interval.
-    private var left: Int
-    private var step: Int
-    /// Whether the last sampled query is to be counted, and whether it is to be logged.
-    private(set) var wantsName = false
-    private(set) var wantsLog = false
     var names = BusyNames()
     let failures: FailedQueries
-    /// Nil if logging is disabled.
-    let log: QueryLogRing?
-    /// Whether the query that was just forwarded is to be logged with its reply.
-    private var marksForwarded = false
+    /// Each with the queries until its next sample.
+    private var taps: [(tap: QueryTap, left: Int)] = []
+    /// Those that take the current query.
+    private(set) var takers: [QueryTap] = []
 
-    init(_ limits: WatchLimits, log: QueryLogRing?, failures: FailedQueries = FailedQueries()) {
+    init(_ limits: WatchLimits, failures: FailedQueries = FailedQueries()) {
         self.failures = failures
-        nameSample = limits.nameSample == 0 ? .max : limits.nameSample
-        querySample = limits.querySample == 0 || log == nil ? .max : limits.querySample
-        self.log = log
+        nameSample = limits.nameSample
         // Sample the first query, so that rare events show up too.
         namesLeft = limits.nameSample == 0 ? .max : 1
-        queriesLeft = limits.querySample == 0 || log == nil ? .max : 1
-        step = min(namesLeft, queriesLeft)
-        left = step
     }
 
-    /// Whether this query is in the sample.
+    /// Whether this query is counted by name.
     @inline(__always)
-    mutating func picks() -> Bool {
-        left &-= 1
-        if left > 0 { return false }
-        draw()
+    mutating func picksName() -> Bool {
+        namesLeft &-= 1
+        if namesLeft > 0 { return false }
+        namesLeft = nameSample
         return true
     }
 
-    private mutating func draw() {
-        namesLeft -= step
-        queriesLeft -= step
-        wantsName = namesLeft == 0
-        wantsLog = queriesLeft == 0
-        if wantsName { namesLeft = nameSample }
-        if wantsLog { queriesLeft = querySample }
-        step = min(namesLeft, queriesLeft)
-        left = step
+    /// Whether a reader takes this query.
+    @inline(__always)
+    mutating func chooseTakers(for published: PublishedView) -> Bool {
+        !taps.isEmpty && choose(published.view.sandbox)
     }
 
-    mutating func markForwarded() { marksForwarded = true }
+    private mutating func choose(_ sandbox: String) -> Bool {
+        if !takers.isEmpty { takers.removeAll(keepingCapacity: true) }
+        for index in taps.indices where taps[index].tap.filter.covers(sandbox) {
+            taps[index].left -= 1
+            if taps[index].left > 0 { continue }
+            taps[index].left = taps[index].tap.sample
+            takers.append(taps[index].tap)
+        }
+        return !takers.isEmpty
+    }
 
-    /// Returns and clears the mark of the last forwarded query.
-    mutating func takeMark() -> Bool {
-        defer { marksForwarded = false }
-        return marksForwarded
+    /// What a forwarded query needs to reach the takers with its reply; nil without any.
+    func logged(
+        from client: SocketEndpoint,
+        in published: PublishedView,
+        isStream: Bool
+    ) -> ForwardQuestion.Logged? {
+        if takers.isEmpty { return nil }
+        return .init(
+            asker: .init(sandbox: published.view.sandbox, client: client, isStream: isStream),
+            taps: takers
+        )
+    }
+
+    mutating func change(_ tap: QueryTap, isOpen: Bool) {
+        takers = []
+        if isOpen { taps.append((tap, 1)) } else { taps.removeAll { $0.tap === tap } }
     }
 }

@@ -160,12 +160,10 @@ extension Worker {
             return .forwarded
         }
         question = responder.takeAliased() ?? question
-        if question != nil, responder.watch.takeMark() {
-            question?.logged = .init(
-                sandbox: published.view.sandbox,
-                client: stream.peer,
-                isStream: true
-            )
+        if question != nil,
+            let logged = responder.watch.logged(from: stream.peer, in: published, isStream: true)
+        {
+            question?.logged = logged
         }
         return question
     }

@@ -44,8 +44,17 @@ struct Worker: ~Copyable {
     /// The queries of the current batch that go to upstreams.
     private var forwards: [(index: Int, question: ForwardQuestion)] = []
     private var untimedBatches = 0
-    /// The deadline for ending, once a stop was requested.
-    private var stopsAt: Moment?
+    private var times = Times()
+
+    private struct Times {
+        /// The deadline for ending, once a stop was requested.
+        var stopsAt: Moment?
+        /// Until then the sockets with these tokens are not read.
+        var heldUntil: Moment?
+        var held: [UInt64] = []
+    }
+
+    private var stopsAt: Moment? { times.stopsAt }
 
     /// Time for pending upstream replies before a worker ends; most upstreams answer sooner, and a
     /// restart takes longer by this time.
@@ -88,7 +97,7 @@ struct Worker: ~Copyable {
             counters: inbox.counters,
             nameSeed: limits.nameSeed,
             generatorSeed: KernelRandom.uint64(),
-            watch: QuestionWatch(limits.watch, log: inbox.queryLog, failures: inbox.failedQueries)
+            watch: QuestionWatch(limits.watch, failures: inbox.failedQueries)
         )
         upstreamClient = UpstreamClient(
             inbox: inbox,
@@ -172,7 +181,12 @@ struct Worker: ~Copyable {
     }
 
     private var nextWake: Moment? {
-        mutating get { Self.earlier(upstreamClient.nextWake, streams.nextDeadline()) }
+        mutating get {
+            Self.earlier(
+                times.heldUntil,
+                Self.earlier(upstreamClient.nextWake, streams.nextDeadline())
+            )
+        }
     }
 
     private static func earlier(_ left: Moment?, _ right: Moment?) -> Moment? {
@@ -185,6 +199,7 @@ struct Worker: ~Copyable {
     private mutating func tick() {
         if nextWake == nil { return }
         let now = Clock.now()
+        if let due = times.heldUntil, due <= now { endHold() }
         if let due = upstreamClient.nextWake, due <= now {
             upstreamClient.wake(at: now)
             settle(at: now)
@@ -307,12 +322,10 @@ struct Worker: ~Copyable {
             }
             if let question = responder.takeAliased() { forwards.append((item, question)) }
             let last = forwards.count - 1
-            if last >= 0, forwards[last].index == item, responder.watch.takeMark() {
-                forwards[last].question.logged = .init(
-                    sandbox: published.view.sandbox,
-                    client: client,
-                    isStream: false
-                )
+            if last >= 0, forwards[last].index == item,
+                let logged = responder.watch.logged(from: client, in: published, isStream: false)
+            {
+                forwards[last].question.logged = logged
             }
         }
     }
@@ -388,7 +401,13 @@ struct Worker: ~Copyable {
         _ = consume snapshot
         board.done(reader: index)
         if let reply {
-            upstreamClient.outbox.add(for: client) { $0 += reply }
+            upstreamClient.queue(
+                for: client,
+                question,
+                from: .upstream,
+                since: question.askedAt ?? now,
+                at: now
+            ) { $0 += reply }
         } else {
             upstreamClient.ask(question, for: client, slot: slot, at: now)
             upstreamClient.settle(poller, at: now)
@@ -412,16 +431,32 @@ struct Worker: ~Copyable {
 
     // MARK: Commands
 
+    private mutating func read(_ socket: SandboxSocket, _ token: UInt64) {
+        do throws(SystemError) {
+            try poller.add(socket.descriptor.raw, token: token, for: .read)
+            sockets[token] = socket
+        } catch {
+            inbox.report(error)
+        }
+    }
+
+    private mutating func endHold() {
+        for token in times.held { if let socket = sockets[token] { read(socket, token) } }
+        (times.heldUntil, times.held) = (nil, [])
+    }
+
     private mutating func takeCommands() {
         for command in inbox.take() {
             switch command {
             case .add(let socket, let token):
-                do throws(SystemError) {
-                    try poller.add(socket.descriptor.raw, token: token, for: .read)
+                if times.heldUntil == nil || socket.slot == Snapshot.zoneSlot {
+                    read(socket, token)
+                } else {
                     sockets[token] = socket
-                } catch {
-                    inbox.report(error)
+                    times.held.append(token)
                 }
+            case .hold(let until): if until == nil { endHold() } else { times.heldUntil = until }
+            case .tap(let tap, let isOpen): responder.watch.change(tap, isOpen: isOpen)
             case .opened(let opening):
                 let now = Clock.now()
                 upstreamClient.opened(opening, poller: poller, at: now)
@@ -446,7 +481,7 @@ struct Worker: ~Copyable {
                 count.add(upstreamClient.flush(name))
                 done.raise()
             case .stop(let keepsReading):
-                stopsAt = Clock.now().advanced(milliseconds: Self.drainMilliseconds)
+                times = Times(stopsAt: Clock.now().advanced(milliseconds: Self.drainMilliseconds))
                 if keepsReading { continue }
                 for socket in sockets.values { poller.remove(socket.descriptor.raw) }
             }

@@ -41,6 +41,10 @@ final class WorkerInbox: Sendable {
         /// Flushes the cached replies for a name and its subdomains, or for all names, adds their
         /// number to `count`, then raises the gate.
         case flush(DomainName?, count: Tally, done: Gate)
+        /// Leaves queries in the sockets that are added from now on, until then; nil ends that.
+        case hold(until: Moment?)
+        /// Begins or ends to pass queries to a reader.
+        case tap(QueryTap, isOpen: Bool)
         /// Ends the worker once no client waits for an upstream.
         case stop(keepsReading: Bool)
     }
@@ -50,13 +54,12 @@ final class WorkerInbox: Sendable {
     private let failures = Mutex<[SystemError]>([])
     private let stats = Mutex(WorkerStats())
     let cached = Mutex<[CachedReply]>([])
-    /// Nil if logging is disabled.
-    let queryLog: QueryLogRing?
     let failedQueries = FailedQueries()
+    /// When a question last failed that an upstream seemed to have sent back.
+    let echoes = Mutex<[SocketEndpoint: Moment]>([:])
 
-    init(logsQueries: Bool) throws(SystemError) {
+    init() throws(SystemError) {
         commands = try Inbox()
-        queryLog = logsQueries ? QueryLogRing() : nil
     }
 
     /// The statistics from the last `look`.

@@ -19,6 +19,7 @@ struct LocalResolvers: Sendable {
         /// A case of its own, so that an earlier version refuses it instead of answering itself.
         case queryServer([UInt8], isStream: Bool, from: String, server: String)
         case problems
+        case queries(SwarmQueries.Request)
     }
 
     /// An explanation with what the hints need.
@@ -31,6 +32,8 @@ struct LocalResolvers: Sendable {
         /// The SRV names of the service that was asked for.
         let ports: [String]
         let upstreams: [String]
+        /// That of the container.
+        let stack: String?
     }
 
     /// Longer than the resolver waits for its upstreams.
@@ -54,6 +57,7 @@ struct LocalResolvers: Sendable {
                 try await query(message, isStream: isStream, in: required(from), server: server)
             )
         case .problems: try await call.writeMessage(await problems())
+        case .queries(let request): try await SwarmQueries(swarm: swarm).serve(request, call)
         }
     }
 
@@ -121,7 +125,7 @@ struct LocalResolvers: Sendable {
         }
         let name: DomainName
         do {
-            name = try DomainName(text)
+            name = try DomainName(typed: text)
         } catch {
             throw DockerFault(400, "name: \"\(text)\" is not a domain name: \(error)")
         }
@@ -153,7 +157,8 @@ struct LocalResolvers: Sendable {
             networks: sandbox.request.networks,
             names: names.sorted(),
             ports: ports.sorted(),
-            upstreams: faults
+            upstreams: faults,
+            stack: sandbox.request.owner?.stack
         )
     }
 
@@ -171,7 +176,8 @@ struct LocalResolvers: Sendable {
         let header: [UInt8] = KernelRandom.bytes(2) + [1, 0, 0, 1, 0, 0, 0, 0, 0, 0]
         let message = [UInt8]([header, name.bytes, [0], kind, [0, 1]].joined())
         return await withTaskGroup(of: String?.self) { group in
-            for upstream in upstreams {
+            // Only the resolver knows which way the others take now.
+            for upstream in upstreams where upstream.stub == nil {
                 let exchange = DNSExchange(
                     server: upstream.address,
                     scope: upstream.scope,

@@ -87,7 +87,13 @@ package struct ResolverSearch: Sendable {
         var report = try JSONValue(parsing: explained.report)
         let isMissing = !["answer", "alias", "noData"].contains(report["verdict"])
         var hints = NameHints(swarm.containers.assignment, swarm.manager?.state)
-            .hints(for: name, on: explained.networks, isMissing: isMissing, others: explained.names)
+            .hints(
+                for: name,
+                on: explained.networks,
+                isMissing: isMissing,
+                others: explained.names,
+                stack: explained.stack ?? ""
+            )
         if report["verdict"] != "answer", type.uppercased() == "SRV" || name.hasPrefix("_") {
             hints += NameHints.portHints(
                 explained.ports,
