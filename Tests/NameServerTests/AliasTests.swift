@@ -47,6 +47,35 @@ struct AliasTests {
         )
     }
 
+    @Test("a target with a long chain of aliases fits a client without EDNS")
+    func longChain() throws {
+        let upstream = try ScriptedUpstream { query, _ in
+            var (owner, at, answers) = (12, 12 + Reply.question(query).count, [[UInt8]]())
+            for link in 0..<4 {
+                let record = Reply.record(
+                    .cname,
+                    Self.name("\(String(repeating: "x", count: 40))\(link).example.org")
+                )
+                answers.append(Query.word(0xc000 | UInt16(owner)) + record.dropFirst(2))
+                (owner, at) = (at + 12, at + record.count)
+            }
+            return [
+                Reply.to(
+                    query,
+                    answers: answers + [
+                        Query.word(0xc000 | UInt16(owner)) + Reply.address(7).dropFirst(2)
+                    ]
+                )
+            ]
+        }
+        let reply = try asked(
+            try Fixture(upstreams: [upstream.endpoint]),
+            Query("ext.svc.internal", .a)
+        )
+        #expect(!reply.isTruncated && reply.answer.count == 6)
+        #expect(Self.lines(reply).last?.hasSuffix("x3.example.org. A 192.0.2.7") == true)
+    }
+
     @Test("the target of an alias is forwarded to the upstreams of its own domain")
     func domains() throws {
         let other = try ScriptedUpstream { query, _ in [Reply.to(query, flags: 0x8183)] }

@@ -43,6 +43,27 @@ struct CheckTests {
         #expect(ProbeOutcome(response: Array(repeating: 65, count: 4096)) != nil)
     }
 
+    @Test("Host has the port unless it is the usual one, and long interim responses are skipped")
+    func http() throws {
+        let server = try #require(SocketEndpoint("10.0.0.1:1"))
+        for (text, host) in [
+            ("http:80", "a.test"), ("https:443", "a.test"), ("http:443", "a.test:443"),
+        ] {
+            var check = try #require(EndpointCheck(text))
+            check.host = "a.test"
+            #expect(
+                String(decoding: check.request(to: server), as: UTF8.self).contains(
+                    "Host: \(host)\r\n"
+                )
+            )
+        }
+        let hints = Array(
+            "HTTP/1.1 103 Early Hints\r\nLink: \(String(repeating: "x", count: 9000))\r\n\r\n".utf8
+        )
+        #expect(ProbeOutcome(response: hints) == nil)
+        #expect(ProbeOutcome(response: hints + "HTTP/1.1 200 OK\r\n".utf8) == .passed("HTTP 200"))
+    }
+
     @Test(
         "a shared name has the best endpoints, after any probes and drains",
         arguments: Seeds.of(1...40)

@@ -4,6 +4,14 @@ import Testing
 
 @Suite("A container's extra hosts")
 struct ExtraHostsTests {
+    @Test("the names of a block list count last")
+    func blockList() {
+        let hosts = ExtraHosts(
+            (0..<2000).map { "0.0.0.0 ad\($0).example\n" }.joined()
+                + "10.88.0.1 host.containers.internal\n"
+        )
+        #expect(hosts.isCut && hosts.text.contains("10.88.0.1 host.containers.internal"))
+    }
     @Test(
         "they have only addresses, and not with profile docker",
         arguments: NamePolicy.Profile.allCases

@@ -28,6 +28,8 @@ struct SpecialNamesTests {
             name: try DomainName("web")
         )
         web.ipv4 = IPv4Address(10, 0, 1, 2)
+        let subnets = [CIDR("10.0.1.0/24")].compactMap(\.self)
+        _ = try registry.apply(.attach(web.network, subnets: subnets, origin: .command), at: .zero)
         _ = try registry.apply(.addEndpoints([web]), at: .zero)
         return registry
     }
@@ -169,6 +171,7 @@ struct SpecialNamesTests {
     func docker(name: String, type: RecordType, hasNdots: Bool, isForwarded: Bool) throws {
         let found = FoundSettings(hasNdots: hasNdots)
         let outcome = try Self.outcome(name, type, profile: .docker, found: found)
-        #expect(outcome == (isForwarded ? .forward([Upstream(Self.publicServer)]) : .noData))
+        let server = Upstream(Self.publicServer, from: .sandbox("box"))
+        #expect(outcome == (isForwarded ? .forward([server]) : .noData))
     }
 }

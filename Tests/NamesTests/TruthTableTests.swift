@@ -35,6 +35,11 @@ struct TruthTableTests {
             try change(&endpoint)
             _ = try registry.apply(.addEndpoints([endpoint]), at: .zero)
         }
+        let subnets = ["10.0.1.0/24", "fd01::/64"].compactMap { CIDR($0) }
+        _ = try registry.apply(
+            .attach(try DomainName("front"), subnets: subnets, origin: .command),
+            at: .zero
+        )
         try add("front", "four", v4: "10.0.1.1")
         try add("front", "six", v6: "fd01::6")
         try add("front", "both", v4: "10.0.1.2", v6: "fd01::2")

@@ -372,6 +372,13 @@ struct OverlayPlanTests {
         #expect(try owners() == ["c1"])
         tables.containers[0].hasEnded = true
         #expect(try owners() == ["c1"])
+        var (early, emptied) = (tables, kernel)
+        early.vacate(try container(2).legs)
+        try Self.run(&emptied, early)
+        #expect(
+            emptied.view.report(of: network, OverlayTables())?.legs.count == 0,
+            "the network stays"
+        )
         tables.containers.append(try container(2))
         #expect(try owners() == ["c2"])
         tables.containers[1].hasEnded = true

@@ -57,7 +57,10 @@ struct ContainerFilesTests {
     func upstreams() async throws {
         try await withNamespace { home in
             try await withNamespace { space in
-                try await space.address("10.9.9.9/32")
+                // The host's loopback serves a container whose traffic leaves by the host.
+                try await home.connect("192.0.2.1/24", to: space, "192.0.2.2/24")
+                try await require("ip -n \(space.name) address add 10.9.9.9/32 dev eth0")
+                try await require("ip -n \(space.name) route add default via 192.0.2.1")
                 for (place, server) in [(home, "127.0.0.1"), (space, "10.9.9.9")] {
                     try await Self.withUpstream(in: place, at: server) {
                         try space.setResolvConf("nameserver \(server)\n")

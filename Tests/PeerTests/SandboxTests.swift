@@ -33,7 +33,7 @@ struct SandboxTests {
         try await withNamespace { home in
             try await withNamespace { guests in
                 try await home.connect("192.0.2.1/24", to: guests, "192.0.2.2/24")
-                for address in ["198.51.100.2/32", "10.0.1.77/32"] {
+                for address in ["198.51.100.2/32", "10.0.1.5/32", "10.0.1.77/32"] {
                     try await require("ip -n \(guests.name) address add \(address) dev eth0")
                     try await require("ip -n \(home.name) route add \(address) dev eth0")
                 }
@@ -45,14 +45,15 @@ struct SandboxTests {
                     try await Self.addWeb(node)
                     for transport in ["+notcp", "+tcp"] {
                         for (source, code) in [
-                            ("192.0.2.2", "NOERROR"), ("10.0.1.77", "NOERROR"),
+                            ("192.0.2.2", "NOERROR"), ("10.0.1.5", "NOERROR"),
+                            ("10.0.1.77", "REFUSED"),
                             ("198.51.100.2", "REFUSED"),
                         ] {
                             let reply = try await guests.run(
                                 "dig \(transport) -b \(source) -p 5300 @192.0.2.1 web"
                             )
                             #expect(reply.output.contains("status: \(code)"), "\(source) \(reply)")
-                            #expect(reply.output.contains("10.0.1.5") == (code == "NOERROR"))
+                            #expect(reply.output.contains("\tA\t10.0.1.5") == (code == "NOERROR"))
                         }
                     }
                 }

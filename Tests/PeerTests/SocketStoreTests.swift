@@ -65,6 +65,21 @@ struct SocketStoreTests {
         }
     }
 
+    @Test("the names of all stored sockets fit into the variable that passes them on")
+    func manyNames() async throws {
+        try await Self.withManaged(["WAGGLE_DNS_THREADS": "8"], limit: 2000) { managed in
+            for number in 0..<40 {
+                let name =
+                    (0..<4).map { _ in String(repeating: "n", count: 55) }.joined(separator: ".")
+                    + "\(number)"
+                try await Self.add(managed.node, name, ["--listen", "127.0.0.1:0"])
+            }
+            let before = try await managed.node.places()
+            try await managed.restart(SIGUSR1)
+            #expect(try await managed.node.places() == before)
+        }
+    }
+
     @Test("stored sockets are removed with their sandbox, and so is its namespace")
     func removed() async throws {
         try await Self.withManaged { managed in

@@ -25,11 +25,12 @@ enum NameBlock {
 
     /// Appends a block.
     ///
-    /// `image`: encodes a record set.
+    /// `image`: encodes a record set. `encoded`: the sets of a content that has none itself.
     static func append(
         _ name: DomainName,
         _ content: Content,
         image: (RecordSet) -> [UInt8],
+        encoded: [Image] = [],
         to bytes: inout [UInt8]
     ) {
         let start = bytes.count
@@ -37,9 +38,10 @@ enum NameBlock {
         bytes.append(UInt8(name.bytes.count))
         let variants = content.records.variants
         bytes.append(content.records.standing.rawValue | (variants.isEmpty ? 0 : hasVariants))
-        bytes.append(uint16: UInt16(content.records.sets.count))
+        bytes.append(uint16: UInt16(content.records.sets.count + encoded.count))
         bytes += name.bytes
         append(content.records.sets, image: image, to: &bytes)
+        for set in encoded { append(set, to: &bytes) }
         for variant in variants {
             bytes.append(uint32: UInt32(truncatingIfNeeded: variant.scope))
             bytes.append(uint32: UInt32(variant.scope >> 32))
@@ -59,20 +61,32 @@ enum NameBlock {
         to bytes: inout [UInt8]
     ) {
         for set in sets {
-            bytes.append(uint16: set.storedType.code)
-            let image = image(set)
-            if set.type == .cname || set.type == .dname, case .name(let target)? = set.data.first {
-                bytes.append(UInt8(target.bytes.count + 1))
-                bytes.append(uint32: UInt32(set.data.count))
-                bytes.append(uint32: UInt32(image.count))
-                bytes += target.bytes
-            } else {
-                bytes.append(0)
-                bytes.append(uint32: UInt32(set.data.count))
-                bytes.append(uint32: UInt32(image.count))
+            var target: DomainName?
+            if set.type == .cname || set.type == .dname, case .name(let name)? = set.data.first {
+                target = name
             }
-            bytes += image
+            append(
+                Image(type: set.storedType, count: set.data.count, bytes: image(set)),
+                target: target,
+                to: &bytes
+            )
         }
+    }
+
+    private static func append(_ set: Image, target: DomainName? = nil, to bytes: inout [UInt8]) {
+        bytes.append(uint16: set.type.code)
+        bytes.append(target.map { UInt8($0.bytes.count + 1) } ?? 0)
+        bytes.append(uint32: UInt32(set.count))
+        bytes.append(uint32: UInt32(set.bytes.count))
+        if let target { bytes += target.bytes }
+        bytes += set.bytes
+    }
+
+    /// A record set as a block has it.
+    struct Image {
+        let type: RecordType
+        var count: Int
+        var bytes: [UInt8]
     }
 
     /// The content of a block besides the name.

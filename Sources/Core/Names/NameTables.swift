@@ -7,6 +7,8 @@ package struct NameTables: Sendable {
     package internal(set) var zone: NetworkTable
     private var tables: PagedArray<NetworkTable>
     private var freePlaces: [Int]
+    /// The places of the tables that a live member has not sent yet; usually none.
+    var missing: [Int] = []
 
     init(zone: NetworkTable) {
         self.zone = zone

@@ -246,6 +246,24 @@ extension NetworkTable {
         )
     }
 
+    /// The record sets of a name; nil unless it exists, and is the same for all clients.
+    func images(of name: DomainName) -> [NameBlock.Image]? {
+        var key = NameKey(seed: seed)
+        key.load(name)
+        guard let found = find(key, labels: key.labelCount), !found.hasVariants else { return nil }
+        let bytes = shards[found.shard].bytes
+        var at = found.sets
+        return (0..<found.setCount).map { _ in
+            let set = SetPlace(bytes, shard: found.shard, at: at)
+            at = set.end
+            return NameBlock.Image(
+                type: RecordType(set.type),
+                count: set.count,
+                bytes: Array(bytes[set.start..<set.end])
+            )
+        }
+    }
+
     /// A copy with changed names.
     ///
     /// `subnets`: ascending.

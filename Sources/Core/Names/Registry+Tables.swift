@@ -11,10 +11,17 @@ package struct RecordCompiler: Sendable {
     /// root stands for the zone files.
     package let denial: @Sendable (DomainName, UInt32) -> [UInt8]
 
+    /// Adds or removes one record in an image of `count` records; nil if other records would change too.
+    package typealias Splice =
+        @Sendable (_ image: [UInt8], _ count: Int, RecordSet, _ isAdding: Bool) -> [UInt8]?
+    package var splice: Splice?
+
     package init(
         image: @escaping @Sendable (RecordSet) -> [UInt8],
-        denial: @escaping @Sendable (DomainName, UInt32) -> [UInt8]
+        denial: @escaping @Sendable (DomainName, UInt32) -> [UInt8],
+        splice: Splice? = nil
     ) {
+        self.splice = splice
         self.image = image
         self.denial = denial
     }
@@ -32,6 +39,7 @@ extension Registry {
     }
 
     mutating func lost(_ endpoint: Endpoint, at place: UInt32, _ effect: inout Effect) {
+        pending[endpoint.network, default: TableUpdate()].lost = (place, endpoint)
         note(endpoint, .lost(place), &effect)
     }
 
@@ -70,13 +78,25 @@ extension Registry {
             let edits = update.edits(to: tables[state.table], from: sources(network, state))
             let table = tables[state.table].following(
                 edits,
-                subnets: state.subnets,
+                subnets: state.declaredSubnets,
                 denial: compiler.denial(network, policy.negativeTTL)
             )
             tables.set(table, at: state.table)
         }
         pending = [:]
         pendingCount = 0
+    }
+
+    /// Notes the networks in which other nodes may have names that this one has not learned yet.
+    mutating func note(missing: Set<DomainName>) -> Effect {
+        var effect = Effect()
+        let places = missing.compactMap { networks[$0]?.table }.sorted()
+        if places == tables.missing { return effect }
+        let changed = Set(places).symmetricDifference(tables.missing)
+        tables.missing = places
+        // Unordered: the result is a set.
+        effect.networks = Set(networks.filter { changed.contains($0.value.table) }.keys)
+        return effect
     }
 
     /// How the records of a network follow from its endpoints.
@@ -132,8 +152,17 @@ extension Registry {
 
     func zoneTable() -> NetworkTable { table(of: zone.names.sorted { $0.key < $1.key }) }
 
-    private func ownNames(of sandbox: Sandbox, _ found: FoundSettings) -> View.OwnNames {
+    private func ownNames(
+        of sandbox: Sandbox,
+        _ found: FoundSettings,
+        _ routes: UpstreamRoutes
+    ) -> View.OwnNames {
         var own = View.OwnNames()
+        let search = (sandbox.owner?.search ?? []) + found.search
+        // Under a network's name, the service itself answers.
+        own.search = Set(search.isEmpty ? routes.search : search).subtracting(sandbox.networks)
+            .sorted()
+        if policy.profile == .docker { own.search = [] }
         own.project = sandbox.owner?.projectNames ?? []
         own.hosts = sandbox.owner?.hosts ?? found.hosts
         if policy.profile != .docker, case let all = own.hosts.names, !all.isEmpty {
@@ -195,12 +224,42 @@ extension Registry {
             choice.fromSandbox && hasNamespace && choice.address.address.isLoopback
                 || subnets.contains { $0.contains { $0.contains(choice.address.address) } }
         }
-        func group(_ choices: [UpstreamChoice]) -> UpstreamGroup {
+        let routers = sandbox.networks.flatMap { networks[$0]?.declaredSubnets ?? [] }.compactMap {
+            subnet -> IPAddress? in
+            if case .v4(let network) = subnet.network {
+                .v4(IPv4Address(network.value &+ 1))
+            } else {
+                nil
+            }
+        }
+        // No query goes where the container could not send it, unless its user has named the server for it.
+        func fromInside(_ choice: UpstreamChoice) -> [Upstream] {
+            let isHosts = choice.address.address.isLoopback || choice.scope != nil
+            let behind = choice.address == ResolvConf.systemdStub ? routes.behindStub : []
+            return (behind.isEmpty ? [choice] : behind).map { server in
+                var upstream = Upstream(
+                    server.address,
+                    scope: server.scope,
+                    from: .sandbox(sandbox.name),
+                    isStreamOnly: choice.isStreamOnly
+                )
+                if isHosts {
+                    upstream.stub = .init(
+                        address: choice.address,
+                        scope: choice.scope,
+                        routers: routers
+                    )
+                }
+                return upstream
+            }
+        }
+        func group(_ choices: [UpstreamChoice], areOwn: Bool = false) -> UpstreamGroup {
             let asked = sandbox.isInternal ? choices.filter(isNear) : choices
             return directory.group(
-                asked.map { choice in
+                asked.flatMap { choice in
                     // A sandbox at a plain address has no namespace other than the daemon's.
                     let isInside = (choice.fromSandbox || sandbox.isInternal) && hasNamespace
+                    if !isInside, !areOwn, sandbox.hasOwnRoutes { return fromInside(choice) }
                     var upstream = Upstream(
                         choice.address,
                         scope: choice.scope,
@@ -211,7 +270,7 @@ extension Registry {
                     upstream.isEngines =
                         choice.fromSandbox && choice.address.address.isPrivate
                         && found.upstreams.contains(choice)
-                    return upstream
+                    return [upstream]
                 }
             )
         }
@@ -230,7 +289,7 @@ extension Registry {
             zoneApexes: zone.apexes,
             zoneKind: zone.speaksForOthers ? .beside : .none,
             policy: policy,
-            upstreams: group(upstreams),
+            upstreams: group(upstreams, areOwn: !sandbox.upstreams.isEmpty),
             domains: routes.adding(zone.delegations).map {
                 DomainRoute(domain: $0.name, upstreams: group($0.upstreams))
             }.filter { !$0.upstreams.upstreams.isEmpty },
@@ -239,7 +298,7 @@ extension Registry {
             clients: clients,
             resolverAddress: resolver,
             scopes: NameScopes(sandbox.owner),
-            own: ownNames(of: sandbox, found)
+            own: ownNames(of: sandbox, found, routes)
         )
     }
 }

@@ -66,7 +66,9 @@ package struct Registry: ~Copyable {
         /// The place of its table in `NameTables`.
         let table: Int
 
-        /// The blocks whose reverse names belong to the network, ascending.
+        /// The declared subnets or else those blocks, ascending.
+        ///
+        /// A guess may only pick among a container's addresses and servers; it admits no client and claims no name.
         package private(set) var subnets: [CIDR] = []
 
         mutating func insert(remote id: String, at place: UInt32) {

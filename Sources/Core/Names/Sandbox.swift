@@ -62,6 +62,9 @@ package struct Sandbox: Hashable, Sendable {
     /// Nil unless the container is a task of a swarm.
     package var owner: Owner?
 
+    /// Whether the host may reach servers that it does not; only an ordinary task is known to be like the host.
+    package var hasOwnRoutes: Bool { !place.namespacePath.isEmpty && owner?.hasOwnRoutes != false }
+
     /// The service and the stack of a task, which decide on some of its answers.
     package struct Owner: Hashable, Sendable {
         /// The service's id.
@@ -71,6 +74,10 @@ package struct Sandbox: Hashable, Sendable {
         /// The names of the containers of its Compose project, for which no other container answers.
         package var projectNames: [DomainName] = []
         package var hosts = ExtraHosts()
+        /// Whether it may change its routes or its firewall.
+        package var hasOwnRoutes = false
+        /// Its own search domains.
+        package var search: [DomainName] = []
 
         /// Before the name of a Compose project in `stack`, which no stack's name can begin with.
         package static let projectPrefix = "compose/"

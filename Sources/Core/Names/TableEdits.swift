@@ -25,11 +25,15 @@ struct TableEdits {
     }
 
     /// Gives a name new content, or removes it; each name may be set once.
-    mutating func set(_ name: DomainName, to content: NameBlock.Content?) {
+    mutating func set(
+        _ name: DomainName,
+        to content: NameBlock.Content?,
+        encoded: [NameBlock.Image] = []
+    ) {
         let start = bytes.count
         let stored =
             content ?? NameBlock.Content(records: NameRecords(sets: []), sources: [], childCount: 0)
-        NameBlock.append(name, stored, image: image, to: &bytes)
+        NameBlock.append(name, stored, image: image, encoded: encoded, to: &bytes)
         all.append(
             Edit(
                 hash: NameHash.of(name.bytes, seed: seed),

@@ -36,7 +36,7 @@ struct NameSources {
         return fromFiles.map { own.adding($0.sets) } ?? own
     }
 
-    private func zoneRecords(of name: DomainName) -> NameRecords? {
+    func zoneRecords(of name: DomainName) -> NameRecords? {
         if zone.names.isEmpty { return nil }
         guard let whole = try? DomainName(name, under: network), let records = zone.names[whole],
             records.isOwn
@@ -63,6 +63,8 @@ struct TableUpdate: Sendable {
 
     /// By the number of labels.
     private var levels: [[DomainName: Touched]] = [[:]]
+    /// The last endpoint that was lost, which the store no longer has.
+    var lost: (place: UInt32, endpoint: Endpoint)?
 
     mutating func note(_ name: DomainName, _ step: Step?) {
         let level = name.labelCount
@@ -79,9 +81,11 @@ struct TableUpdate: Sendable {
         var first: Step?
         var later: [Step] = []
         var childDifference = 0
+        /// Whether more has changed than its steps say.
+        var isOutdated = false
 
         mutating func add(_ step: Step?) {
-            guard let step else { return }
+            guard let step else { return isOutdated = true }
             if first == nil { first = step } else { later.append(step) }
         }
     }
@@ -101,6 +105,28 @@ struct TableUpdate: Sendable {
                 let known = table.content(of: name)
                 let places = Self.places(known?.sources ?? [], after: touched)
                 let children = Int(known?.childCount ?? 0) + touched.childDifference
+                if places.count >= NameSources.splicedMin,
+                    abs(places.count - (known?.sources.count ?? 0)) == 1,
+                    let (endpoint, isGained) = onlyChange(of: touched, sources),
+                    let sets = sources.splice(
+                        endpoint,
+                        isGained: isGained,
+                        at: name,
+                        among: places,
+                        in: table
+                    )
+                {
+                    edits.set(
+                        name,
+                        to: .init(
+                            records: NameRecords(sets: []),
+                            sources: places,
+                            childCount: UInt32(children)
+                        ),
+                        encoded: sets
+                    )
+                    continue
+                }
                 let records = sources.records(of: name, places, UInt32(children))
                 if records == nil, known == nil { continue }
                 edits.set(
@@ -125,10 +151,33 @@ struct TableUpdate: Sendable {
         return edits
     }
 
+    /// The endpoint that a name has gained or lost, if nothing else has changed there.
+    private func onlyChange(
+        of touched: Touched,
+        _ sources: NameSources
+    ) -> (Endpoint, isGained: Bool)? {
+        guard touched.later.isEmpty, !touched.isOutdated else { return nil }
+        switch touched.first {
+        case .gained(let place): return (sources.endpoints[place], true)
+        case .lost(let place):
+            return lost.flatMap { $0.place == place ? ($0.endpoint, false) : nil }
+        case nil: return nil
+        }
+    }
+
     /// The places after the changes, ascending.
     private static func places(_ known: [UInt32], after touched: Touched) -> [UInt32] {
         guard let first = touched.first else { return known }
-        if known.isEmpty, touched.later.isEmpty, case .gained(let place) = first { return [place] }
+        if touched.later.isEmpty {
+            switch first {
+            case .lost(let place): return known.filter { $0 != place }
+            case .gained(let place):
+                let index = known.partitioningIndex { $0 >= place }
+                var all = known
+                if all[index...].first != place { all.insert(place, at: index) }
+                return all
+            }
+        }
         // The last change of each endpoint counts.
         var last: [UInt32: Bool] = [:]
         for step in [first] + touched.later {

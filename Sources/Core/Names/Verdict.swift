@@ -109,7 +109,9 @@ extension View {
         in tables: NameTables
     ) -> Verdict {
         var trace = NoTrace()
-        return search(key, type, tables, &trace)
+        let verdict = search(key, type, tables, &trace)
+        return tables.missing.isEmpty || !doubts(verdict, key, type, tables)
+            ? verdict : .refuse(.unknown)
     }
 
     /// Decides a question and returns every step of the search.
@@ -120,7 +122,33 @@ extension View {
     ) -> (verdict: Verdict, steps: [SearchStep]) {
         var trace = StepTrace()
         let verdict = search(key, type, tables, &trace)
-        return (verdict, trace.steps)
+        guard doubts(verdict, key, type, tables) else { return (verdict, trace.steps) }
+        return (
+            .refuse(.unknown), trace.steps + [.special("another node has not sent its names yet")]
+        )
+    }
+
+    /// Whether a table that is still on its way could change a verdict; a client would believe a denial.
+    @inline(never)
+    private func doubts(
+        _ verdict: Verdict,
+        _ key: borrowing NameKey,
+        _ type: RecordType,
+        _ tables: NameTables
+    ) -> Bool {
+        guard networks.contains(where: { tables.missing.contains($0.table) }) else { return false }
+        if isTasksLabel(key), network(ofTasks: key) != nil { return true }
+        switch verdict {
+        case .nxDomain(let absence): if case .network = absence.authority { return true }
+        case .noData(.network): return type == .a || type == .srv
+        case .forward: break
+        default: return false
+        }
+        for index in networks.indices where key.labels(before: networks[index].name.bytes) ?? 0 > 0
+        {
+            return true
+        }
+        return key.labelCount == 1
     }
 
     private func search<Trace: SearchTrace>(

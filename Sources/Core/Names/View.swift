@@ -30,6 +30,8 @@ package final class View: Sendable {
         var hosts = ExtraHosts()
         /// The records of `hosts`; nil without any.
         var table: NetworkTable?
+        /// The domains that its clients may have in their search lists.
+        var search: [DomainName] = []
 
         package init() {}
     }
@@ -71,6 +73,8 @@ package final class View: Sendable {
     package let resolverAddress: IPAddress
     let scopes: NameScopes
     let own: OwnNames
+    /// The domains that its clients may have in their search lists.
+    package var search: [DomainName] { own.search }
     /// Whether it belongs to a container of a swarm.
     package var isOfSwarm: Bool { scopes.service != 0 }
     /// Whether its clients ask over the loopback of their own namespace, which has no fragments.
@@ -113,12 +117,23 @@ package final class View: Sendable {
     }
 
     /// Whether a client at `address` may use this sandbox's resolver.
-    package func admits(_ address: IPAddress, _ tables: NameTables) -> Bool {
+    ///
+    /// `key` is overwritten.
+    package func admits(_ address: IPAddress, _ tables: NameTables, key: inout NameKey) -> Bool {
         if address.isLoopback { return true }
         guard let clients else { return true }
-        return clients.contains { $0.contains(address) }
+        let isInBlock =
+            clients.contains { $0.contains(address) }
             || networks.contains { network in
                 tables[network.table].subnets.contains { $0.contains(address) }
             }
+        if isInBlock { return true }
+        // Without stated subnets, only the endpoints' own addresses count.
+        key.load(ReverseName.name(of: address))
+        return networks.contains { network in
+            let table = tables[network.table]
+            return table.subnets.isEmpty
+                && table.find(key, labels: key.labelCount)?.setCount ?? 0 > 0
+        }
     }
 }

@@ -50,7 +50,8 @@ struct OverlayLayout {
         let port: String
     }
 
-    init(_ tables: OverlayTables, _ view: KernelView) {
+    /// `kept`: networks that stay without a container.
+    init(_ tables: OverlayTables, _ view: KernelView, keeping kept: [OverlayID] = []) {
         gateway = tables.gateway
         isFilteringBridges = view.isFilteringBridges
         tunnel = tables.tunnel
@@ -74,7 +75,7 @@ struct OverlayLayout {
         let used = Set(
             containers.flatMap { $0.container.isForeign ? [] : $0.container.legs.map(\.network) }
         )
-        networks = used.sorted().compactMap { byID[$0] }
+        networks = used.union(kept).sorted().compactMap { byID[$0] }
     }
 
     /// The leg with this port; nil if the tables describe none.

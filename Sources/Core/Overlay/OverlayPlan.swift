@@ -41,9 +41,13 @@ package struct OverlayPlan: Sendable {
         let isStarting = !tables.isComplete && tables.gateway == nil
         if isStarting { tables.gateway = view.gateway }
         tables.containers = tables.currentContainers
+        let awaited = tables.containers.flatMap {
+            $0.life == .vacated && !$0.isForeign ? $0.legs : []
+        }
+        tables.containers.removeAll { $0.life == .vacated }
         self.view = view
         self.tables = tables
-        layout = OverlayLayout(tables, view)
+        layout = OverlayLayout(tables, view, keeping: awaited.map(\.network))
         let firewall = tables.gateway.flatMap {
             view.forwardFilterProblem ?? view.forwardFilter?.problem(of: $0)
         }

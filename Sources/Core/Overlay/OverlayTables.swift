@@ -95,20 +95,24 @@ package struct OverlayTables: Hashable, Sendable {
         return containers.indices.filter { !isReplaced(at: $0) }.map { containers[$0] }
     }
 
+    /// Frees the addresses that ended containers have of these.
+    package mutating func vacate(_ legs: [ContainerLeg]) {
+        for place in containers.indices
+        where containers[place].hasEnded && containers[place].has(anyOf: legs) {
+            containers[place].life = .vacated
+        }
+    }
+
     /// It goes by indices, since copies of containers would take most of its time.
     private func isReplaced(at place: Int) -> Bool {
         guard containers[place].hasEnded else { return false }
-        return containers[place].legs.contains { leg in
-            let isHere = (place + 1..<containers.count).contains { later in
-                containers[later].legs.contains {
-                    $0.address == leg.address && $0.network == leg.network
-                }
-            }
-            return isHere
-                || (peers[leg.network] ?? []).contains {
+        let legs = containers[place].legs
+        return (place + 1..<containers.count).contains { containers[$0].has(anyOf: legs) }
+            || legs.contains { leg in
+                (peers[leg.network] ?? []).contains {
                     $0.address == leg.address.address && $0.node != tunnel?.address
                 }
-        }
+            }
     }
 }
 
@@ -221,9 +225,20 @@ package struct AttachedContainer: Hashable, Sendable {
     package var sysctls: [String] = []
     /// The user's sysctls of single interfaces, which are set whenever one is created.
     package var interfaceSettings: [KernelSetting] = []
-    /// Whether nothing runs in the container any more.
-    package var hasEnded = false
+    var life = Life.running
     package var kind = ContainerKind.plain
+
+    enum Life {
+        case running, ended
+        /// It has ended and loses its legs, but its networks stay for the next one with its addresses.
+        case vacated
+    }
+
+    /// Whether nothing runs in the container any more.
+    package var hasEnded: Bool {
+        get { life != .running }
+        set { life = newValue ? .ended : .running }
+    }
 
     /// Whether another program connects the container to its networks.
     package var isForeign: Bool {
@@ -248,6 +263,13 @@ package struct AttachedContainer: Hashable, Sendable {
         self.egress = egress
         numbers = []
         keep(numbers: [:])
+    }
+
+    /// Whether it has one of these addresses.
+    func has(anyOf others: [ContainerLeg]) -> Bool {
+        legs.contains { leg in
+            others.contains { $0.address == leg.address && $0.network == leg.network }
+        }
     }
 
     /// The name of a leg's interface; the place after the last leg is that on the gateway bridge.

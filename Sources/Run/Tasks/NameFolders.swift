@@ -11,6 +11,7 @@ package import SwarmCore
 ///
 /// The engine mounts them from `TASK/own`. Before a task starts, that becomes a link to
 /// `TASK/docker/containers/ID`, because programs look for their container's id in `mountinfo`.
+/// `TASK/run` tells a later task in the same container whether it has run.
 package struct NameFolders: Sendable {
     private static let names = ["hosts", "resolv.conf", "hostname"]
 
@@ -46,7 +47,9 @@ package struct NameFolders: Sendable {
     /// Completes the files of a container that is about to start.
     package func complete(_ id: TaskID, container: String, hostname: String) throws {
         let (files, target) = (FileManager.default, "docker/containers/\(container)")
-        guard NameRule.isContainerID(container), exists("\(path)/\(id)") else { return }
+        guard NameRule.isContainerID(container),
+            exists(folder(id)) || exists("\(path)/\(id)/\(target)")
+        else { return }
         if !exists("\(path)/\(id)/\(target)") {
             try files.createDirectory(
                 atPath: "\(path)/\(id)/docker/containers",
@@ -58,6 +61,20 @@ package struct NameFolders: Sendable {
             try files.createSymbolicLink(atPath: folder(id), withDestinationPath: target)
         }
         try ForeignFile.write(.init(path: folder(id) + "/hostname"), hostname + "\n")
+    }
+
+    /// When a container last started before a task got it; nil until that is noted.
+    func lastStart(before task: SwarmTask) throws -> String? {
+        let text = try TextFile.text(ifAny: "\(path)/\(task.containerTask)/run", bytesMax: 256)
+        let lines = (text ?? "").split(separator: "\n", omittingEmptySubsequences: false)
+        return lines.count > 1 && lines[0] == "\(task.id)" ? String(lines[1]) : nil
+    }
+
+    /// Stores that time; it blocks the thread.
+    func note(lastStart: String, before task: SwarmTask) throws {
+        let folder = "\(path)/\(task.containerTask)"
+        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+        try DurableFile.replace(folder + "/run", with: Array("\(task.id)\n\(lastStart)\n".utf8))
     }
 
     /// Gives the files to the container's root.
@@ -121,7 +138,7 @@ package struct NameFolders: Sendable {
         }
         var machine = try read("/etc/resolv.conf") ?? ResolvConf("")
         if machine.nameServers.map({ "\($0.endpoint.address)" }) == ["127.0.0.53"] {
-            machine = try read("/run/systemd/resolve/resolv.conf") ?? machine
+            machine = try read(ResolvConf.systemdPath) ?? machine
         }
         let lines = [
             ("search", [host["DnsSearch"].texts, engine.dnsSearch, machine.searchWords]),

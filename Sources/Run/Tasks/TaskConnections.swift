@@ -1,6 +1,7 @@
 import Agent
 import DockerWire
 import JSONWire
+import LinuxSystem
 import Logging
 import Node
 import NodeStore
@@ -49,6 +50,14 @@ struct TaskConnections: TaskHost {
         }
     }
 
+    func followProjects(_ engine: EngineClient) async {
+        // After a failure the next review reads them.
+        guard own.standalone.byContainer.values.contains(where: { $0.setup.project != nil }),
+            let list = try? await engine.allContainers()
+        else { return }
+        own.standalone.followProjects(in: list)
+    }
+
     func followHealth(of container: String, _ engine: EngineClient) async {
         // After a failure the mark stays as it is, until the next review.
         guard let record = own.standalone.byContainer[container],
@@ -86,13 +95,27 @@ struct TaskConnections: TaskHost {
     func checkStart(_ task: SwarmTask, _ engine: EngineClient) async throws {
         if !task.isAttachment, own.folder.isHeld { throw TaskNotReady("\(SwarmFolder.holdReason)") }
         try await own.volumes.check(task, engine)
+        // The kernel takes some 30 ms for each interface, which pass while the engine starts the container.
+        if task.origin != nil, let plan = plan(task) { networks.vacate(for: plan) }
+        for path in task.createdFolders {
+            // The engine names a folder that is still missing.
+            try? await onThread { try engine.settings.root.createFolder(path) }
+        }
     }
 
     func place(_ task: SwarmTask) async throws -> [Mount] {
         // A container that cannot be connected is not created.
         if !isOnHost(task) { try await networks.waitUntilReady() }
         let all = try ContainerFile.all(of: task, on: own.node, from: assignment.files)
-        return try own.folders.write(all, for: task.id)
+        return try own.folders.write(all, for: task.containerTask)
+    }
+
+    func lastStart(before task: SwarmTask) throws -> String? {
+        try own.gates.names.lastStart(before: task)
+    }
+
+    func note(lastStart: String, before task: SwarmTask) async throws {
+        try await onThread { try own.gates.names.note(lastStart: lastStart, before: task) }
     }
 
     func adjust(
@@ -110,7 +133,7 @@ struct TaskConnections: TaskHost {
         }
         if isOnHost(task) { return body }
         do {
-            return try await own.gates.add(to: body, of: task.id, isTask: true, engine)
+            return try await own.gates.add(to: body, of: task.containerTask, isTask: true, engine)
         } catch let fault as DockerFault {
             throw TaskRefusal(description: fault.message)
         }
@@ -118,9 +141,20 @@ struct TaskConnections: TaskHost {
 
     // MARK: Starting
 
-    func prepare(_ task: SwarmTask, _ container: String) throws {
+    func prepare(_ task: SwarmTask, _ container: String, _ engine: EngineClient) async throws {
+        // The files have the addresses of the task before.
+        if task.origin != nil, engine.isPodman || engineNetworks(task).isEmpty,
+            let spec = task.template.value.spec.container
+        {
+            let host: JSONValue = [
+                "ExtraHosts": .strings(spec.extraHosts),
+                "DnsSearch": .strings(spec.dns?.search ?? []),
+                "DnsOptions": .strings(spec.dns?.options ?? []),
+            ]
+            try await own.gates.names.write(for: task.containerTask, like: host, engine)
+        }
         try own.gates.names.complete(
-            task.id,
+            task.containerTask,
             container: container,
             hostname: plan(task)?.hostname ?? ""
         )
@@ -166,7 +200,7 @@ struct TaskConnections: TaskHost {
         guard let plan = plan(task), isClosed || own.gates.isWaiting(pid) else { return false }
         var files: NameFiles.Paths?
         if !task.isAttachment {
-            files = own.gates.names.paths(of: task.id)
+            files = own.gates.names.paths(of: task.containerTask)
             if files == nil, let id = task.status.container?.id {
                 files = NameFiles.Paths(
                     of: try await engine.get("/containers/\(id)/json"),
@@ -192,9 +226,10 @@ struct TaskConnections: TaskHost {
 
     func unwire(_ task: TaskID) async throws {
         try await networks.disconnect(task)
-        try own.folders.empty(task)
         own.events.disconnect(task)
     }
+
+    func empty(_ task: TaskID) throws { try own.folders.empty(task) }
 
     func clear(_ task: TaskID) throws {
         try own.folders.remove(task)

@@ -24,6 +24,8 @@ package protocol TaskNetworks: Sendable {
         _ pid: Int32,
         files: NameFiles.Paths?
     ) async throws -> [PortConfig]
+    /// Begins to remove the interfaces that an ended task still has with these addresses.
+    func vacate(for plan: TaskPlan)
     /// Opens the resolver in its namespace.
     func serve(_ plan: TaskPlan, of task: TaskID, _ pid: Int32) async throws
     /// Gives the container its names; `exposed`: the ports of its image.

@@ -19,7 +19,7 @@ package struct EndpointProbes {
     private var connections: [UInt64: ProbeConnection] = [:]
     private var tokens: [String: UInt64] = [:]
     private var nextToken = Self.firstToken
-    private var buffer = [UInt8](repeating: 0, count: EndpointCheck.responseBytesMax)
+    private var buffer = [UInt8](repeating: 0, count: 4096)
 
     /// Connects to an endpoint; returns the outcome if that is known at once.
     ///

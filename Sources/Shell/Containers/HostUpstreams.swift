@@ -21,6 +21,8 @@ package struct HostUpstreams: Sendable {
     private var latest: Moment?
     /// `dns` of the engine's `daemon.json`, which counts before the file.
     package var engineServers: [IPAddress] = []
+    /// Its `dns-search`, likewise.
+    package var engineSearch: [DomainName] = []
 
     package init(path: String = Self.file, logger: Logger) {
         self.path = path
@@ -41,6 +43,23 @@ package struct HostUpstreams: Sendable {
             )
             return nil
         }
+    }
+
+    /// The upstreams with what else the host's files say.
+    package func routes(
+        defaults: [UpstreamChoice],
+        domains: [UpstreamRoutes.Domain]
+    ) -> UpstreamRoutes {
+        func file(_ path: String) -> ResolvConf {
+            // `read` reports a file that cannot be read.
+            ResolvConf((try? TextFile.text(ifAny: path, bytesMax: 1 << 20)) ?? "", own: nil)
+        }
+        var routes = UpstreamRoutes(defaults: defaults, domains: domains)
+        routes.search = engineSearch.isEmpty ? file(path).search : engineSearch
+        routes.behindStub = file(ResolvConf.systemdPath).nameServers
+            .filter { !$0.endpoint.address.isLoopback && $0.scope == nil }
+            .prefix(ResolvConfRewrite.serversMax).map { UpstreamChoice($0.endpoint) }
+        return routes
     }
 
     /// The same for an empty file.

@@ -32,7 +32,7 @@ package struct SandboxFiles: ~Copyable {
             if let path = wanted.resolvConf {
                 found = try fitResolvConf(path, of: sandbox, defaults)
             }
-            if let path = wanted.hosts {
+            if let path = wanted.hosts, !isTooLarge(path, of: sandbox) {
                 _ = try Self.text(path, of: sandbox)
                 try fit(path, as: "hosts", usual: "/etc/hosts", of: sandbox) { original in
                     HostsFile.text(
@@ -46,6 +46,12 @@ package struct SandboxFiles: ~Copyable {
                     try Self.text(path, of: sandbox) ?? "",
                     besides: wanted.addresses
                 )
+                if found?.hosts.isCut == true {
+                    logger.warning(
+                        "DNS has only the first \(ExtraHosts.namesMax) names of a container's hosts file",
+                        metadata: ["sandbox": "\(sandbox.name)", "file": "\(path)"]
+                    )
+                }
             }
             if let path = wanted.hostnameFile, let hostname = wanted.hostname {
                 try fit(path, as: "hostname", usual: "/etc/hostname", of: sandbox) { _ in
@@ -56,6 +62,20 @@ package struct SandboxFiles: ~Copyable {
         } catch {
             return (found, error.problem)
         }
+    }
+
+    /// A container that has got the machine's block list still has to start.
+    private func isTooLarge(_ path: String, of sandbox: Sandbox) -> Bool {
+        do throws(SystemError) {
+            _ = try ForeignFile.read(.init(path: path, root: sandbox.files.root))
+        } catch  where error.isTooLarge {
+            logger.warning(
+                "a hosts file of over 1 MiB stays as it is, and DNS lacks its names",
+                metadata: ["sandbox": "\(sandbox.name)", "file": "\(path)"]
+            )
+            return true
+        } catch {}
+        return false
     }
 
     /// Puts back a file; returns the error when that fails.
@@ -141,7 +161,10 @@ package struct SandboxFiles: ~Copyable {
         var hasher = Hasher()
         hasher.combine(hostServers())
         for path in sandbox.files.paths {
-            guard let text = try? text(path, of: sandbox) else { return nil }
+            guard let text = try? text(path, of: sandbox) else {
+                if path == sandbox.files.hosts { continue }
+                return nil
+            }
             hasher.combine(text)
         }
         return hasher.finalize()
@@ -205,7 +228,7 @@ package struct SandboxFiles: ~Copyable {
     /// copy.
     package static func hostServers() -> [IPAddress] {
         var servers: [IPAddress] = []
-        for path in ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"] {
+        for path in ["/etc/resolv.conf", ResolvConf.systemdPath] {
             // `HostUpstreams` reports a file that cannot be read.
             guard let text = try? TextFile.text(ifAny: path, bytesMax: 1 << 20) else { continue }
             servers.append(

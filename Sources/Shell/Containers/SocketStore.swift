@@ -10,8 +10,8 @@ package import Names
 /// restart the sandbox adopts them by this name; others are closed. An open copy keeps a dead
 /// namespace alive, so it is removed with its sandbox.
 package struct SocketStore: Sendable {
-    /// Maximum length of a name in systemd.
-    private static let nameBytesMax = 255
+    /// systemd joins all names in one variable, and the kernel starts no program with one over 128 KiB.
+    private static let allNamesBytesMax = 130_000
 
     private let logger: Logger
     /// Inherited sockets by name, until they are adopted.
@@ -23,11 +23,14 @@ package struct SocketStore: Sendable {
     private var hasComplained = false
     /// Free places in the store; nil if systemd does not report its limit.
     private var room: Int?
+    /// What the names in the store take of that variable.
+    private var nameBytes: Int
 
     /// `inherited` are the sockets that this process got at its start.
     package init(_ inherited: [InheritedSocket], logger: Logger) {
         self.inherited = Dictionary(grouping: inherited) { $0.name }
         self.logger = logger
+        nameBytes = inherited.reduce(0) { $0 + $1.name.utf8.count + 1 }
         room = ServiceNotification.storeMax.map { max(0, $0 - inherited.count) }
     }
 
@@ -36,16 +39,15 @@ package struct SocketStore: Sendable {
         ServiceNotification.isReceived && ServiceNotification.storeMax ?? 0 > 0
     }
 
-    /// The name of a sandbox's sockets; a namespace's inode is not reused while a socket in it is
-    /// open.
-    private static func name(
+    /// The name of a sandbox's sockets, and that which 0.4.0 has given them.
+    ///
+    /// A namespace's inode is not reused while a socket in it is open.
+    private static func names(
         of sandbox: Sandbox,
         in namespace: SandboxKeeper.Namespace?
-    ) -> String {
-        let inode = String(namespace?.inode ?? 0, radix: 16)
-        let name = "\(inode).\(sandbox.name)"
-        if name.utf8.count <= nameBytesMax { return name }
-        return "\(inode)." + String(NameHash.of(Array(sandbox.name.utf8), seed: 0), radix: 16)
+    ) -> (short: String, long: String) {
+        let long = "\(String(namespace?.inode ?? 0, radix: 16)).\(sandbox.name)"
+        return (String(NameHash.of(Array(long.utf8), seed: 0) >> 13, radix: 36), long)
     }
 
     /// Opens a sandbox's sockets with those that came back for it, and has the manager keep them.
@@ -59,7 +61,8 @@ package struct SocketStore: Sendable {
             opened: Opened, sockets: [Int32], isAdopted: Bool
         )
     ) throws(SystemError) -> Opened {
-        let name = Self.name(of: sandbox, in: namespace)
+        let (short, long) = Self.names(of: sandbox, in: namespace)
+        var name = self.inherited[long] == nil ? short : long
         let inherited = self.inherited.removeValue(forKey: name) ?? []
         let result: (opened: Opened, sockets: [Int32], isAdopted: Bool)
         do throws(SystemError) {
@@ -71,6 +74,7 @@ package struct SocketStore: Sendable {
         if !result.isAdopted {
             // Remove the old sockets before storing new ones under the same name.
             if !inherited.isEmpty { remove(name, count: inherited.count) }
+            name = short
             guard keep(result.sockets, name) else { return result.opened }
         }
         kept[slot] = (name, result.sockets.count)
@@ -82,11 +86,15 @@ package struct SocketStore: Sendable {
     /// Returns whether they are stored.
     private mutating func keep(_ sockets: [Int32], _ name: String) -> Bool {
         // A pending removal of the same name would remove the new sockets too.
-        let isFree = unremoved[name] == nil && (room ?? .max) >= sockets.count
+        let bytes = sockets.count * (name.utf8.count + 1)
+        let isFree =
+            unremoved[name] == nil && (room ?? .max) >= sockets.count
+            && nameBytes + bytes <= Self.allNamesBytesMax
         guard ServiceNotification.isReceived, isFree else { return false }
         do throws(SystemError) {
             for socket in sockets { try ServiceNotification.store(socket, name: name) }
             if let room { self.room = room - sockets.count }
+            nameBytes += bytes
             return true
         } catch {
             if !hasComplained {
@@ -118,6 +126,7 @@ package struct SocketStore: Sendable {
             try ServiceNotification.removeStored(name: name)
             unremoved[name] = nil
             if let room { self.room = room + count }
+            nameBytes -= count * (name.utf8.count + 1)
         } catch {
             unremoved[name] = count
         }

@@ -103,7 +103,7 @@ struct AliasChain: Sendable {
 
     /// Adds an upstream's reply for the target and follows its aliases.
     ///
-    /// Writes the records without compression, because their names point into another message.
+    /// Their names point into another message. So each is written in full, and owners point to those.
     /// Returns false if the reply cannot be parsed again or does not fit.
     mutating func add(
         _ other: UpstreamReply,
@@ -114,10 +114,20 @@ struct AliasChain: Sendable {
         guard let walked = try? ReplyWalker(message.span) else { return false }
         var records: [ReplyWalker.Record] = []
         walked.records(message.span) { if $0.section != .additional { records.append($0) } }
+        var owners = [target: owner]
         for record in records {
             var bytes = UpstreamReply.expanded(message.span, record)
-            let ttlAt = MessageName.expanded(message.span, record.ownerAt).count + 4
-            let ttl = ForwardedReply.aged(bytes, at: ttlAt, age)
+            let whole = MessageName.expanded(message.span, record.ownerAt)
+            let written = Self.name(at: record.ownerAt, in: message).flatMap { owners[$0] } ?? whole
+            bytes.replaceSubrange(..<whole.count, with: written)
+            let ttlAt = written.count + 4
+            let data = start + reply.body.count + written.count + 10
+            if record.type == .cname, data < 0x4000,
+                let next = Self.name(at: record.dataAt, in: message)
+            {
+                owners[next] = Self.pointer(to: data)
+            }
+            let ttl = ForwardedReply.aged(bytes, at: ttlAt, age, max: other.ttlMax)
             for byte in 0..<4 {
                 bytes[ttlAt + byte] = UInt8(truncatingIfNeeded: ttl >> UInt32(24 - 8 * byte))
             }
@@ -135,10 +145,12 @@ struct AliasChain: Sendable {
         return true
     }
 
+    private static func name(at start: Int, in message: [UInt8]) -> DomainName? {
+        try? DomainName(wire: MessageName.expanded(message.span, start).dropLast())
+    }
+
     private mutating func followAliases(of records: [ReplyWalker.Record], in message: [UInt8]) {
-        func name(_ start: Int) -> DomainName? {
-            try? DomainName(wire: MessageName.expanded(message.span, start).dropLast())
-        }
+        func name(_ start: Int) -> DomainName? { Self.name(at: start, in: message) }
         while !isEndless {
             let alias = records.first {
                 $0.section == .answer && $0.type == .cname && name($0.ownerAt) == target

@@ -55,6 +55,8 @@ package final class NameServer: Sendable {
 
     /// One in this many queries is counted by name; 0 for none.
     package let nameSample: Int
+    /// Nil unless `log.queries` is set.
+    package let queryLog: QueryReader?
     let inboxes: [WorkerInbox]
     private let board: SnapshotBoard
     /// Opens the sockets for upstreams that are asked from the sandboxes' namespaces.
@@ -75,7 +77,7 @@ package final class NameServer: Sendable {
         gate.lower(for: limits.threads)
         var inboxes: [WorkerInbox] = []
         for _ in 0..<limits.threads {
-            inboxes.append(try WorkerInbox(logsQueries: limits.watch.querySample > 0))
+            inboxes.append(try WorkerInbox())
         }
         let board = SnapshotBoard(readerCount: limits.threads)
         let opener = try SocketOpener()
@@ -106,6 +108,9 @@ package final class NameServer: Sendable {
             throw failure
         }
         nameSample = limits.watch.nameSample
+        let sample = limits.watch.querySample
+        queryLog =
+            sample == 0 ? nil : QueryReader(inboxes) { QueryTap(sample: sample, isLog: true) }
         self.gate = gate
         self.inboxes = inboxes
         self.board = board
@@ -119,8 +124,12 @@ package final class NameServer: Sendable {
     /// One set of counters per worker.
     package var counters: [WorkerCounters] { inboxes.map { $0.counters } }
 
-    /// The workers' query logs, each for one reader; empty if logging is disabled.
-    package var queryLogs: [QueryLogRing] { inboxes.compactMap { $0.queryLog } }
+    /// The upstreams that may have forwarded questions back to this server in the last five minutes.
+    package func loopingUpstreams(at now: Moment) -> [SocketEndpoint] {
+        let all = inboxes.flatMap { $0.echoes.withLock { $0 } }
+        return Set(all.filter { $0.value.advanced(milliseconds: 300_000) > now }.map(\.key))
+            .sorted()
+    }
 
     /// Requests the private statistics of all workers and waits for them.
     package func look() -> [WorkerStats] {
@@ -266,6 +275,9 @@ package final class NameServer: Sendable {
             Redirects.removeRules()
         }
     }
+
+    /// Lets queries wait in the sockets that are opened from now on, at most until then; nil ends that.
+    package func hold(until: Moment?) { for inbox in inboxes { inbox.post(.hold(until: until)) } }
 
     /// Publishes new views and names; the index of a view is its slot.
     package func publish(_ views: [PublishedView?], _ tables: NameTables) {

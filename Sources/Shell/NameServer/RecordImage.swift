@@ -28,11 +28,16 @@ struct RecordImage {
     /// `bytes` are those of the shard that contains the set.
     @inline(__always)
     init(_ set: NetworkTable.SetPlace, _ bytes: [UInt8]) {
-        count = set.count
-        stride = bytes.number16(set.start)
-        glueCount = bytes.number16(set.start + 2)
-        glue = set.end - bytes.number32(set.start + 4)..<set.end
-        ends = set.start + Self.head
+        self.init(count: set.count, at: set.start..<set.end, bytes)
+    }
+
+    @inline(__always)
+    init(count: Int, at place: Range<Int>, _ bytes: [UInt8]) {
+        self.count = count
+        stride = bytes.number16(place.lowerBound)
+        glueCount = bytes.number16(place.lowerBound + 2)
+        glue = place.upperBound - bytes.number32(place.lowerBound + 4)..<place.upperBound
+        ends = place.lowerBound + Self.head
         records = stride == 0 ? ends + 4 * count : ends
     }
 
@@ -45,6 +50,20 @@ struct RecordImage {
         }
         let start = index == 0 ? 0 : bytes.number32(ends + 4 * (index - 1))
         return records + start..<records + bytes.number32(ends + 4 * index)
+    }
+
+    /// The glue records of a name in wire form, or the place where they would be.
+    func glue(of name: ArraySlice<UInt8>, _ bytes: [UInt8]) -> Range<Int> {
+        var (start, at) = (glue.lowerBound, glue.lowerBound)
+        while at < glue.upperBound {
+            var end = at
+            while bytes[end] > 0 { end += 1 + Int(bytes[end]) }
+            let owner = bytes[at...end]
+            if name.lexicographicallyPrecedes(owner) { break }
+            at = end + 11 + Int(bytes[end + 10])
+            if owner != name { start = at }
+        }
+        return start..<at
     }
 
     /// Bytes of all records.
@@ -61,8 +80,55 @@ extension RecordCompiler {
             let data = RecordEncoder.soa(zone: zone, minimum: ttl)
             RecordEncoder.append(.question, type: .soa, ttl: ttl, data: data, to: &bytes)
             return bytes
-        }
+        },
+        splice: { splice($0, count: $1, $2, isAdding: $3) }
     )
+
+    /// Records are in the order of their addresses or targets, and glue in that of its owners.
+    private static func splice(
+        _ bytes: [UInt8],
+        count: Int,
+        _ set: RecordSet,
+        isAdding: Bool
+    ) -> [UInt8]? {
+        let (old, single) = (RecordImage(count: count, at: bytes.indices, bytes), image(of: set))
+        let one = RecordImage(count: 1, at: single.indices, single)
+        guard set.data.count == 1, old.glueCount + one.glueCount < UInt16.max else { return nil }
+        let keyAt = set.type == .srv ? 18 : 12
+        let (record, glue, key) = (
+            single[one.all], single[one.glue], single[one.all].dropFirst(keyAt)
+        )
+        func keyOf(_ index: Int) -> ArraySlice<UInt8> {
+            bytes[old.record(index, bytes)].dropFirst(keyAt)
+        }
+        let index = (0..<count).partitioningIndex { !keyOf($0).lexicographicallyPrecedes(key) }
+        let next = isAdding ? index : index + 1
+        let start = index < count ? old.record(index, bytes).lowerBound : old.all.upperBound
+        let owned = old.glue(of: key, bytes)
+        guard next >= count || keyOf(next) != key,
+            isAdding
+                ? owned.isEmpty
+                : index < count && bytes[old.record(index, bytes)] == record && bytes[owned] == glue
+        else { return nil }
+        var (records, allGlue) = (Array(bytes[old.all]), Array(bytes[old.glue]))
+        let (at, glueAt) = (start - old.all.lowerBound, owned.lowerBound - old.glue.lowerBound)
+        records.replaceSubrange(
+            at..<at + (isAdding ? 0 : record.count),
+            with: isAdding ? record : []
+        )
+        allGlue.replaceSubrange(glueAt..<glueAt + owned.count, with: isAdding ? glue : [])
+        let shift = isAdding ? record.count : -record.count
+        var ends = (0..<count).map {
+            old.record($0, bytes).upperBound - old.all.lowerBound + ($0 < index ? 0 : shift)
+        }
+        ends.replaceSubrange(index..<next, with: isAdding ? [at + record.count] : [])
+        return image(
+            records,
+            ends: ends,
+            glue: allGlue,
+            count: old.glueCount + (isAdding ? one.glueCount : -one.glueCount)
+        )
+    }
 
     private static func image(of set: RecordSet) -> [UInt8] {
         if set.data.count == 1, set.glue.isEmpty, case let data = set.data[0].bytes,
@@ -88,10 +154,6 @@ extension RecordCompiler {
             )
             ends.append(records.count)
         }
-        let stride = records.count / set.data.count
-        // A record too long for the size field counts as one of different size.
-        let isUniform =
-            stride <= Int(UInt16.max) && ends.enumerated().allSatisfy { $1 == ($0 + 1) * stride }
         var glue: [UInt8] = []
         var glueCount = 0
         for record in set.glue {
@@ -105,6 +167,19 @@ extension RecordCompiler {
             )
             glueCount += 1
         }
+        return image(records, ends: ends, glue: glue, count: glueCount)
+    }
+
+    private static func image(
+        _ records: [UInt8],
+        ends: [Int],
+        glue: [UInt8],
+        count glueCount: Int
+    ) -> [UInt8] {
+        let stride = records.count / max(1, ends.count)
+        // A record too long for the size field counts as one of different size.
+        let isUniform =
+            stride <= Int(UInt16.max) && ends.enumerated().allSatisfy { $1 == ($0 + 1) * stride }
         var image: [UInt8] = []
         image.reserveCapacity(8 + (isUniform ? 0 : 4 * ends.count) + records.count + glue.count)
         image.append(number: isUniform ? stride : 0, bytes: 2)

@@ -170,7 +170,7 @@ struct DenialRecord {
     private let source: [UInt8]
     /// The record with a two-byte pointer in place of its owner.
     private let place: Range<Int>
-    private let ttl: UInt32
+    var ttl: UInt32
     /// Labels of the denied name in front of the record's owner, its zone; 0 if the name is in no
     /// zone and owns the record itself.
     let labels: Int

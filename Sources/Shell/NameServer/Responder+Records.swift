@@ -126,9 +126,11 @@ extension Responder {
         _ published: PublishedView,
         _ tables: NameTables,
         _ reply: inout Reply,
-        _ out: inout OutputSpan<UInt8>
+        _ out: inout OutputSpan<UInt8>,
+        ttlMax: UInt32 = .max
     ) {
-        let soa = DenialRecord(authority, key, published.view, tables)
+        var soa = DenialRecord(authority, key, published.view, tables)
+        soa.ttl = min(soa.ttl, ttlMax)
         let hasSOA = published.isModern && fits(soa.count, query, &reply)
         begin(
             query,

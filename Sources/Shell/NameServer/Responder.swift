@@ -1,5 +1,6 @@
 package import Base
 package import DNSWire
+import LinuxSystem
 package import Names
 
 /// The transport of a query.
@@ -56,7 +57,7 @@ package struct Responder: ~Copyable {
             counters: counters,
             nameSeed: nameSeed,
             generatorSeed: generatorSeed,
-            watch: QuestionWatch(WatchLimits(), log: nil)
+            watch: QuestionWatch(WatchLimits())
         )
     }
 
@@ -92,6 +93,7 @@ package struct Responder: ~Copyable {
         }
         do throws(QueryFault) {
             let question = try QueryView(query)
+            let arrival = watch.chooseTakers(for: published) ? Clock.now() : nil
             let outcome = decide(
                 question,
                 client,
@@ -105,7 +107,23 @@ package struct Responder: ~Copyable {
             if outcome == .replied || outcome == .cached, out.span[7] == 0 {
                 noteFailure(of: question, published, out)
             }
-            if watch.picks() { look(at: question, client, transport, published, outcome, out) }
+            if watch.picksName() {
+                key.load(question.labels)
+                watch.names.note(key)
+            }
+            if let arrival, outcome == .replied || outcome == .cached {
+                let asker = QueryLogEntry.Asker(
+                    sandbox: published.view.sandbox,
+                    client: client,
+                    isStream: transport == .stream
+                )
+                show(
+                    out.span,
+                    to: asker,
+                    from: outcome == .cached ? .cache : .local,
+                    since: arrival
+                )
+            }
             return outcome
         } catch {
             counters.add(error.reason)
@@ -140,35 +158,17 @@ package struct Responder: ~Copyable {
         )
     }
 
-    /// Counts a sampled query by name or logs it; a forwarded query is logged with its reply.
-    private mutating func look(
-        at query: borrowing QueryView,
-        _ client: SocketEndpoint,
-        _ transport: Transport,
-        _ published: PublishedView,
-        _ outcome: Outcome,
-        _ out: borrowing OutputSpan<UInt8>
+    /// Passes a reply to the readers; a forwarded query gets there with its reply.
+    @inline(never)
+    private func show(
+        _ reply: Span<UInt8>,
+        to asker: QueryLogEntry.Asker,
+        from source: QueryLogEntry.Source,
+        since arrival: Moment
     ) {
-        if watch.wantsName {
-            key.load(query.labels)
-            watch.names.note(key)
-        }
-        guard watch.wantsLog, let log = watch.log else { return }
-        switch outcome {
-        case .dropped: return
-        case .forwarded: watch.markForwarded()
-        case .replied, .cached:
-            let isWritten = log.write(
-                sandbox: published.view.sandbox,
-                client: client,
-                labels: query.labels,
-                type: query.type,
-                code: out.span[3] & 15,
-                isStream: transport == .stream,
-                source: outcome == .cached ? .cache : .local,
-                microseconds: nil
-            )
-            counters.add(isWritten ? .queriesLogged : .queryLogDropped)
+        let took = Clock.now().nanoseconds &- arrival.nanoseconds
+        for tap in watch.takers {
+            tap.write(reply, to: asker, source: source, nanoseconds: took, counters)
         }
     }
 
@@ -203,7 +203,7 @@ package struct Responder: ~Copyable {
         _ forward: Forward
     ) -> Outcome {
         let view = published.view
-        guard view.admits(client.address, tables) else {
+        guard view.admits(client.address, tables, key: &key) else {
             return refuse(query, .refused, .prohibited, view, &out)
         }
         guard query.questionClass == 1 else {
@@ -220,10 +220,18 @@ package struct Responder: ~Copyable {
         key.load(query.labels)
         let verdict = view.verdict(key, type: query.type, in: tables)
         var reply = Reply(query, transport, published)
+        if query.type == .a || query.type == .aaaa, published.hides(key, from: client.address) {
+            deny(.nxDomain, .resolver, query, published, tables, &reply, &out, ttlMax: 0)
+            counters.add(.localAnswers)
+            return .replied
+        }
         switch verdict {
         case .answer(let handle):
             answer(handle, query, published, tables, &reply, &out)
         case .noData(let authority):
+            if query.type == .a, case .network = authority {
+                published.noteEmpty(key, to: client.address)
+            }
             deny(.noError, authority, query, published, tables, &reply, &out)
         case .nxDomain(let absence):
             if absence.isBlocked { reply.error = ExtendedError(.blocked) }
@@ -306,6 +314,7 @@ package struct Responder: ~Copyable {
         var route = ForwardRoute(group: group)
         route.isNameKnown = isNameKnown
         route.sandbox = view.sandbox
+        route.isOfListener = view.clients != nil
         // Only for a client that shows it knows the flag (RFC 6840 §5.8).
         route.passesAuthentic =
             view.isOfSwarm && (query.edns?.dnssecOK == true || query.flags.contains(.authenticData))

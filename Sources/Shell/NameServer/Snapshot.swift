@@ -1,5 +1,6 @@
 import Base
 import DNSWire
+import LinuxSystem
 package import Names
 import Synchronization
 
@@ -23,6 +24,10 @@ package final class PublishedView: Sendable {
     /// Whole UDP replies per second for a client network, from each worker; 0 for any number.
     let rateLimit: UInt32
 
+    /// Shared by the workers, since a client's next query may reach another one.
+    private let emptyAnswers = Mutex(EmptyAnswers())
+    private let hasEmptyAnswers = Atomic(false)
+
     package init(view: View, slot: Int, ownTables: NameTables? = nil, rateLimit: UInt32 = 0) {
         (self.ownTables, self.rateLimit) = (ownTables, rateLimit)
         self.view = view
@@ -35,6 +40,27 @@ package final class PublishedView: Sendable {
         if isModern { bits.insert(.authoritative) }
         if !view.isInternal || !isModern { bits.insert(.recursionAvailable) }
         replyBits = bits.rawValue
+    }
+
+    /// Notes that a client has got no address for a name of its networks.
+    @inline(never)
+    func noteEmpty(_ key: borrowing NameKey, to client: IPAddress) {
+        if view.search.isEmpty { return }
+        let name = key.name
+        emptyAnswers.withLock {
+            $0.note(name, to: client, at: Clock.now())
+            hasEmptyAnswers.store(true, ordering: .releasing)
+        }
+    }
+
+    /// Whether a query is for such a name under a search domain.
+    @inline(__always)
+    func hides(_ key: borrowing NameKey, from client: IPAddress) -> Bool {
+        guard hasEmptyAnswers.load(ordering: .acquiring) else { return false }
+        return emptyAnswers.withLock { answers in
+            defer { hasEmptyAnswers.store(!answers.isEmpty, ordering: .releasing) }
+            return answers.hides(key, from: client, in: view, at: Clock.now())
+        }
     }
 
     /// The upstream groups that the view refers to.

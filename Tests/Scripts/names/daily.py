@@ -126,7 +126,7 @@ def problems(node):
 @case
 def large_replies(node):
     node.add_all(tasks(600))
-    with container(node) as (_, inside):
+    with container(node, "--upstream 192.0.2.53") as (_, inside):
         client = inside(lambda: bound(("127.0.0.1", 0)))
         assert 8170 < ask(client, RESOLVER, "web", size=65535).size <= 8192
         assert 3000 - 16 < ask(client, RESOLVER, "web", size=3000).size <= 3000
@@ -336,12 +336,11 @@ def https(node):
         context.maximum_version = version
         context.sni_callback = lambda peer, name, _: setattr(peer, "asked", name)
 
-        def answer(plain, context=context):
+        def answer(plain, context=context, port=port):
             with context.wrap_socket(plain, server_side=True) as peer:
                 request = peer.recv(4096)
-                is_right = (
-                    peer.asked == "shop.example.org" and b"GET /up HTTP/1.1\r\nHost: shop.example.org\r\n" in request
-                )
+                head = b"GET /up HTTP/1.1\r\nHost: shop.example.org:%d\r\n" % port
+                is_right = peer.asked == "shop.example.org" and head in request
                 peer.sendall(b"HTTP/1.1 %d X\r\n\r\n" % (204 if is_right else 421))
 
         background(serve, socket.create_server(("192.0.2.21", port)), answer)

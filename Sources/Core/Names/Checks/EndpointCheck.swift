@@ -9,8 +9,8 @@ package struct EndpointCheck: Hashable, Sendable, CustomStringConvertible {
 
     /// The allowed seconds between two probes.
     package static let intervals = 1...86_400
-    /// How much of a response is read to find its status.
-    package static let responseBytesMax = 4096
+    /// How much of a response is read to find its status, which may follow long interim responses.
+    package static let responseBytesMax = 64 << 10
     /// How much is read in all before the connection is closed, so that a server can finish its response.
     package static let drainedBytesMax = 256 << 10
     private static let pathBytesMax = 1024
@@ -47,8 +47,10 @@ package struct EndpointCheck: Hashable, Sendable, CustomStringConvertible {
     /// What a probe sends once it is connected; empty for a TCP check.
     package func request(to server: SocketEndpoint) -> [UInt8] {
         if kind == .tcp { return [] }
+        // RFC 9110 §7.2
+        let authority = host.map { port == (kind == .https ? 443 : 80) ? $0 : "\($0):\(port)" }
         return Array(
-            "GET \(path) HTTP/1.1\r\nHost: \(host ?? "\(server)")\r\nUser-Agent: waggle\r\nConnection: close\r\n\r\n"
+            "GET \(path) HTTP/1.1\r\nHost: \(authority ?? "\(server)")\r\nUser-Agent: waggle\r\nConnection: close\r\n\r\n"
                 .utf8
         )
     }

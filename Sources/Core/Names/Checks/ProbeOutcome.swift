@@ -25,7 +25,8 @@ package enum ProbeOutcome: Hashable, Sendable {
             self = status < 400 ? .passed("HTTP \(status)") : .failed("HTTP \(status)")
             return
         }
-        guard response.count >= EndpointCheck.responseBytesMax else { return nil }
+        let mayBeHTTP = response.count < 4096 || response.starts(with: "HTTP/1.".utf8)
+        if mayBeHTTP, response.count < EndpointCheck.responseBytesMax { return nil }
         self = .failed("the answer is not HTTP")
     }
 }

@@ -4,22 +4,32 @@ package import Base
 ///
 /// Its resolver answers them for programs that do not read `/etc/hosts`, such as nginx and dig.
 package struct ExtraHosts: Hashable, Sendable {
-    private static let namesMax = 1_000
+    package static let namesMax = 1_000
     private static let addressesMax = 64
 
     private var addressesByName: [DomainName: [IPAddress]] = [:]
 
+    /// Whether the text had more names than are kept.
+    package private(set) var isCut = false
+
     /// Reads the lines of a hosts file, except the usual ones and those of the container's `own` addresses.
     package init(_ text: String = "", besides own: [IPAddress] = []) {
-        for line in text.split(whereSeparator: \.isNewline) {
+        let lines = text.split(whereSeparator: \.isNewline)
+        // The names of a block list count last.
+        func blocks(_ line: Substring) -> Bool {
+            ["0.0.0.0", "::"].contains(line.prefix { !$0.isWhitespace })
+        }
+        for line in lines.filter({ !blocks($0) }) + lines.filter(blocks) {
             let words = line.prefix { $0 != "#" }.split(whereSeparator: \.isWhitespace)
             guard let address = words.first.flatMap({ IPAddress($0) }), !own.contains(address)
             else { continue }
             for word in words.dropFirst() where word != "localhost" && !word.hasPrefix("ip6-") {
-                guard let name = try? DomainName(word), !name.isRoot,
-                    addressesByName.count < Self.namesMax
-                else { continue }
+                guard let name = try? DomainName(word), !name.isRoot else { continue }
                 let known = addressesByName[name] ?? []
+                if known.isEmpty, addressesByName.count == Self.namesMax {
+                    isCut = true
+                    continue
+                }
                 if known.count < Self.addressesMax, !known.contains(address) {
                     addressesByName[name] = known + [address]
                 }

@@ -50,10 +50,12 @@ package struct ResolvConfRewrite: Hashable, Sendable {
     package init(_ original: String?, _ circumstances: Circumstances) {
         let old = ResolvConf(original ?? "")
         var warnings = old.warnings
-        found = FoundSettings(
+        var found = FoundSettings(
             upstreams: Self.upstreams(of: old, circumstances.hostServers, &warnings),
             hasNdots: old.ndots != nil
         )
+        found.search = old.search
+        self.found = found
         self.warnings = warnings
         var asked = circumstances.named.isEmpty ? found.upstreams : circumstances.named
         if asked.isEmpty { asked = circumstances.defaults }
@@ -133,6 +135,13 @@ package struct ResolvConfRewrite: Hashable, Sendable {
 }
 
 extension ResolvConf {
+    /// Where systemd-resolved listens, and the file with the servers that it asks.
+    package static let systemdStub = SocketEndpoint(
+        address: .v4(IPv4Address(127, 0, 0, 53)),
+        port: 53
+    )
+    package static let systemdPath = "/run/systemd/resolve/resolv.conf"
+
     /// Where a sandbox with a redirect reaches the resolver that dockerd has in the same namespace.
     package static let engineAddress = IPAddress.v4(IPv4Address(127, 0, 0, 12))
 

@@ -21,7 +21,9 @@ package struct EndpointNotes {
         for id in ids where notes.count < Self.listedMax {
             guard let endpoint = registry.endpoints[id] else { continue }
             if endpoint.drained {
-                notes.append("\(id) stays drained; run 'waggle endpoint undrain \(id)' to end that")
+                notes.append(
+                    "\(id) stays drained; run 'waggle endpoint undrain \(id.asArgument)' to end that"
+                )
             }
             let count =
                 registry.table(of: endpoint.network)?.content(of: endpoint.name)?.sources.count ?? 0
@@ -70,7 +72,7 @@ package struct EndpointNotes {
             let why =
                 others.isEmpty
                 ? "it has no other endpoint" : "its other endpoints are drained, failing or silent"
-            return "\(start), because \(why); 'waggle endpoint rm \(id)' takes it out"
+            return "\(start), because \(why); 'waggle endpoint rm \(id.asArgument)' takes it out"
         }
     }
 

@@ -1,3 +1,5 @@
+import Base
+
 /// The syntax of names of endpoints, services, aliases, networks and sandboxes.
 ///
 /// Labels consist of letters, digits, '-' and '_' and are joined by dots. So every name is a valid
@@ -25,6 +27,15 @@ package enum NameRule {
         guard (1...nameBytesMax).contains(text.utf8.count) else { return false }
         return text.utf8.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
             .allSatisfy { isLabel($0) }
+    }
+
+    /// The name that a user means: without a last dot, and with `xn--` labels; nil unless that is valid.
+    package static func typed(_ text: String) -> String? {
+        if isName(text) { return text }
+        let name = Punycode.encode(name: text.hasSuffix(".") ? String(text.dropLast()) : text)
+        // Typographic signs and spaces are mistakes, and no letters of a name.
+        return isName(name) && text.allSatisfy { $0.isASCII || $0.isLetter || $0.isNumber }
+            ? name : nil
     }
 
     /// The labels that a wildcard alias needs after `*.`, so that it hides no top-level domain.

@@ -162,6 +162,9 @@ def difference(asker, name, kind, theirs, ours):
     )
     rows = {
         "the address of a service without a healthy task": is_address and name.removeprefix("tasks.") in idle,
+        "a stopped service's name under a search domain": ours[:2] == (3, [])
+        and kind in ("A", "AAAA")
+        and name.removeprefix("tasks.").removesuffix(f".{search}") in idle,
         "`tasks.NAME`": is_tasks and not ours[1] and " on " not in str(theirs),
         "a reverse name in a network's subnet": name.startswith("62.") and not ours[1],
         "the address of `localhost`": labels[-1] == "localhost"
