@@ -4,6 +4,27 @@ import Testing
 @Suite("Domain names")
 struct DomainNameTests {
     @Test(
+        "a typed name has the form that IDNA gives it",
+        arguments: [
+            ("Bücher.example.", "xn--bcher-kva.example"), ("例え.テスト", "xn--r8jz45g.xn--zckzah"),
+            ("пример.рф", "xn--e1afmkfd.xn--p1ai"),
+            ("münchen-ost", "xn--mnchen-ost-9db"), ("3年b組金八先生", "xn--3b-ww4c5e180e575a65lsy2b"),
+            ("db", "db"),
+        ]
+    )
+    func typed(text: String, ascii: String) throws {
+        #expect(try DomainName(typed: text) == DomainName(ascii))
+    }
+
+    @Test("a typed duration without a unit has seconds")
+    func durations() {
+        #expect(
+            ["30", "30s", "1m30s", "0", "1.5", "1m30", "", "x"].map {
+                Duration(typed: $0)?.wholeSeconds
+            } == [30, 30, 90, 0, nil, nil, nil, nil]
+        )
+    }
+    @Test(
         "a parsed name is printed in lower case",
         arguments: [
             ("web", "web"), ("WEB.1.Abc.", "web.1.abc"), (".", "."), ("a\\.b.c", "a\\.b.c"),

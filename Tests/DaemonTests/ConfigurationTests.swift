@@ -279,15 +279,15 @@ struct ConfigurationFileTests {
             ),
             (
                 #"{"dns": {"ttl": {"task": -1}}}"#, "dns.ttl.task",
-                "found -1; expected an integer from 0 to 86400"
+                "found -1; expected 0 to 86400 whole seconds, such as 30 or 2m"
             ),
             (
                 #"{"dns": {"ttl": {"vip": 86401}}}"#, "dns.ttl.vip",
-                "found 86401; expected an integer from 0 to 86400"
+                "found 86401; expected 0 to 86400 whole seconds, such as 30 or 2m"
             ),
             (
                 #"{"dns": {"ttl": {"negative": 1.5}}}"#, "dns.ttl.negative",
-                "found 1.5; expected an integer from 0 to 86400"
+                "found 1.5; expected 0 to 86400 whole seconds, such as 30 or 2m"
             ),
             (#"{"dns": {"ttl": 5}}"#, "dns.ttl", "found 5; expected an object"),
             (

@@ -49,7 +49,8 @@ struct ZoneFileTests {
         // The output of a failed export.
         let empty = try #require(try fault(named, ["db.x.example": "; nothing\n"]))
         #expect(empty.contains("db.x.example:1: no record of the zone x.example is here"))
-        #expect(try fault(plain, ["db.x.example": ""]) == nil)
+        #expect(try fault(plain, ["db.x.example": ""])?.contains("is empty") == true)
+        #expect(try fault(plain, ["db.x.example": "; nothing\n"]) == nil)
     }
 
     @Test("a name that ends in its origin without a final dot causes a warning, and stays relative")

@@ -173,7 +173,7 @@ struct RequestTests {
             ),
             (
                 #""ip":"10.0.0.1","ttl":0"#,
-                "ttl: found 0; expected an integer from 1 to 31536000"
+                "ttl: found 0; expected 1 to 31536000 whole seconds, such as 30 or 2m"
             ),
         ]
     )

@@ -24,6 +24,19 @@ struct ZoneTextTests {
         }
     }
 
+    @Test("forms that BIND loads give its records, and a long string names its limit")
+    func asInBIND() throws {
+        #expect(
+            try Self.records("a CAA 0 issue ca.example")
+                == Self.records(#"a CAA 0 issue "ca.example""#)
+        )
+        #expect(try Self.records(#"a TXT "a""b""#) == Self.records(#"a TXT "a" "b""#))
+        #expect(
+            Self.fault("a TXT \"\(String(repeating: "k", count: 256))\"")?.reason == .stringBytes
+        )
+        #expect(Self.fault("a TXT \"\(String(repeating: "\\200", count: 255))\"") == nil)
+    }
+
     /// Record data as text, and the bytes that RFC 1035 and later RFCs define for it.
     static let forms: [(text: String, type: UInt16, hex: String)] = [
         ("A 192.0.2.1", 1, "c0000201"),
@@ -179,7 +192,7 @@ struct ZoneTextTests {
         ("\na TXT x )", 2, .parenthesis),
         ("a TXT \"x\ny\"", 1, .quote),
         ("a TXT x\"y\"", 1, .quotedWord("x\"y\"")),
-        ("a TXT \"x\"\"y\"", 1, .quotedWord("\"x\"\"y\"")),
+        ("a TXT \"x\"y", 1, .quotedWord("\"x\"y")),
         ("a A \"192.0.2.1\"", 1, .quotedWord("\"192.0.2.1\"")),
         ("\"a\" A 192.0.2.1", 1, .quotedWord("\"a\"")),
         ("a TXT \\256", 1, .escape),
@@ -243,7 +256,7 @@ struct ZoneTextTests {
     func limits() throws {
         let string = String(repeating: "x", count: 255)
         #expect(try Self.records("a TXT \(string)").first?.data.count == 256)
-        #expect(Self.fault("a TXT x\(string)")?.reason == .data(.txt, status: 57))
+        #expect(Self.fault("a TXT x\(string)")?.reason == .stringBytes)
         let most = Array(repeating: "x", count: 255).joined(separator: " ")
         #expect(try Self.records("a TXT \(most)").first?.data.count == 510)
         #expect(Self.fault("a TXT \(most) x")?.reason == .strings(limit: 255))

@@ -4,6 +4,16 @@ extension Duration {
         "s": 1_000_000_000, "m": 60_000_000_000, "h": 3_600_000_000_000,
     ]
 
+    /// Reads a duration in Waggle's own settings, where a number without a unit means seconds.
+    package init?(typed text: String) {
+        self.init(
+            go: text.last?.isNumber == true && !text.contains(where: \.isLetter) ? text + "s" : text
+        )
+    }
+
+    /// Nil unless it is a whole number of them.
+    package var wholeSeconds: Int? { components.attoseconds == 0 ? Int(components.seconds) : nil }
+
     /// Reads a duration as Go's `time.ParseDuration` does, such as `1h30m` or `-1.5s`.
     ///
     /// Returns nil for any other text, and beyond 292 years, where Go's nanoseconds end.

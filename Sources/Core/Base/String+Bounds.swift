@@ -22,3 +22,8 @@ extension String {
         return String(UnicodeScalarView(scalars))
     }
 }
+
+extension String {
+    /// As the last argument of a printed command, where it must not pass for a flag.
+    package var asArgument: String { hasPrefix("-") ? "-- " + self : self }
+}

@@ -80,6 +80,8 @@ extension Configuration {
         package var threads: Int
         /// Nil unless managers serve a zone for clients outside.
         package var external: External?
+        /// Entries that have no effect; a start lists them, and `--check` fails.
+        package var faults: [String] = []
     }
 
     /// A domain and the upstreams for it and its subdomains.

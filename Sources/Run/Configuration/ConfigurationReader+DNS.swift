@@ -10,9 +10,10 @@ extension ConfigurationReader {
             try Self.upstreams(value, path: reader.path(of: "upstreams"))
         }
         let profile: Configuration.DNS.Profile = try choice("profile", of: &reader) ?? .waggle
-        let dns = Configuration.DNS(
+        var faults: [String] = []
+        var dns = Configuration.DNS(
             upstreams: upstreams,
-            domains: try domains(&reader),
+            domains: try domains(&reader, &faults),
             profile: profile,
             ttl: try ttl(&reader, profile: profile),
             zoneFiles: try zoneFiles(&reader),
@@ -22,6 +23,7 @@ extension ConfigurationReader {
             external: try external(&reader)
         )
         try reader.finish()
+        dns.faults = faults
         return dns
     }
 
@@ -29,8 +31,7 @@ extension ConfigurationReader {
         var reader = try section("external", of: &dns)
         let wanted = "a domain name of up to 100 characters, such as swarm.example.com"
         let zone = try reader.parsed("zone", as: wanted) { text in
-            let name = text.hasSuffix(".") ? String(text.dropLast()) : text
-            return NameRule.isName(name) && name.utf8.count <= 100 ? try? DomainName(name) : nil
+            NameRule.typed(text).flatMap { $0.utf8.count <= 100 ? try? DomainName($0) : nil }
         }
         let listen = try reader.parsed("listen", as: "ADDRESS:PORT, such as 0.0.0.0:5353") { text in
             SocketEndpoint(text).flatMap { $0.port == 0 ? nil : $0 }
@@ -55,26 +56,30 @@ extension ConfigurationReader {
         let range = 0...Self.ttlSecondsMax
         let standard = profile == .docker ? (task: 600, vip: 600) : (task: 5, vip: 30)
         let ttl = Configuration.TTL(
-            task: UInt32(try reader.int("task", in: range) ?? standard.task),
-            vip: UInt32(try reader.int("vip", in: range) ?? standard.vip),
-            negative: UInt32(try reader.int("negative", in: range) ?? 5)
+            task: UInt32(try reader.seconds("task", in: range) ?? standard.task),
+            vip: UInt32(try reader.seconds("vip", in: range) ?? standard.vip),
+            negative: UInt32(try reader.seconds("negative", in: range) ?? 5)
         )
         try reader.finish()
         return ttl
     }
 
     private func domains(
-        _ dns: inout ObjectReader
+        _ dns: inout ObjectReader,
+        _ faults: inout [String]
     ) throws(FieldError) -> [Configuration.DomainRule] {
         var reader = try section("domains", of: &dns)
-        var rules: [Configuration.DomainRule] = []
+        var (rules, seen) = ([Configuration.DomainRule](), Set<DomainName>())
+        let plain = Set(reader.keys.compactMap { try? DomainName($0) })
         for key in reader.keys {
-            let path = reader.path(of: key)
+            let (path, typed, literal) = (
+                reader.path(of: key), DomainKey(key), try? DomainName(key)
+            )
             let found = JSONValue.string(key).shown
-            guard let domain = try? DomainName(key) else {
+            guard literal != nil || typed.advice == nil else {
                 throw FieldError(path: path, .wrong(found: found, allowed: "a domain name as key"))
             }
-            guard !rules.contains(where: { $0.domain == domain }) else {
+            if let literal, !seen.insert(literal).inserted {
                 throw FieldError(path: path, .wrong(found: "\(found) again", allowed: "each once"))
             }
             guard let value = reader.value(key) else { continue }
@@ -82,7 +87,20 @@ extension ConfigurationReader {
             guard !upstreams.isEmpty else {
                 throw reader.wrong(key, value, "a list of one upstream or more")
             }
-            rules.append(Configuration.DomainRule(domain: domain, upstreams: upstreams))
+            if let advice = typed.advice {
+                faults.append("dns.domains: no name is under \(found); \(advice)")
+            }
+            for domain in typed.domains {
+                if rules.contains(where: { $0.domain == domain })
+                    || domain != literal && plain.contains(domain)
+                {
+                    faults.append(
+                        "dns.domains: \(found) names \(domain) again; keep one entry for it"
+                    )
+                } else {
+                    rules.append(Configuration.DomainRule(domain: domain, upstreams: upstreams))
+                }
+            }
         }
         return rules
     }

@@ -32,7 +32,7 @@ struct ConfigurationReader {
         let state = try root.absolutePath("stateDirectory")
         let stateDirectory = if let state { state } else { try defaultStateDirectory() }
         let engine = try engine(&root)
-        let configuration = Configuration(
+        var configuration = Configuration(
             nodeName: nodeName,
             stateDirectory: stateDirectory,
             runtimeDirectory: runtimeDirectory,
@@ -51,7 +51,31 @@ struct ConfigurationReader {
             warnings: []
         )
         try root.finish()
+        Self.dropRivals(in: &configuration)
         return configuration
+    }
+
+    /// `web.NETWORK` is the service `web`, and so cannot have other virtual addresses.
+    private static func dropRivals(in configuration: inout Configuration) {
+        func key(_ endpoint: EndpointRequest) -> String? {
+            endpoint.service.map { "\($0).\(endpoint.network) \(endpoint.network)".lowercased() }
+        }
+        let services = Dictionary(configuration.endpoints.map { (key($0), ($0.vip, $0.vip6)) }) {
+            first,
+            _ in first
+        }
+        var faults: [String] = []
+        configuration.endpoints.removeAll { endpoint in
+            guard let service = endpoint.service,
+                let other = services["\(service) \(endpoint.network)".lowercased()],
+                other != (endpoint.vip, endpoint.vip6)
+            else { return false }
+            faults.append(
+                "endpoints: \(endpoint.name) is not in use, since \(service) is also a service without that suffix; give both the same vip"
+            )
+            return true
+        }
+        configuration.dns.faults += faults
     }
 
     private func hostName() throws(FieldError) -> String {

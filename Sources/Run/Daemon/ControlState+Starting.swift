@@ -23,11 +23,12 @@ extension ControlState {
     /// Starts what a configuration and the state directory ask for.
     ///
     /// `inherited`: sockets that the service manager kept from an earlier process.
-    /// `engineServers`: needed before the first query of a running task.
+    /// `engineServers`: needed before the first query of a running task. `isMember`: of a swarm.
     static func start(
         _ configuration: Configuration,
         inherited: [InheritedSocket],
         engineServers: [String] = [],
+        isMember: Bool = false,
         logger: Logger
     ) throws -> ControlState {
         let now = Clock.now()
@@ -39,7 +40,8 @@ extension ControlState {
         let shares = DescriptorShares(limit: Host.descriptorsMax)
         var host = try ContainerHost(files: files, inherited: inherited, logger: logger)
         host.upstreams.engineServers = engineServers.compactMap { IPAddress($0) }
-        let zone = try zone(dns, logger)
+        var configuration = configuration
+        let zone = try ZoneFiles.load(&configuration.dns, logger)
         let server = try NameServer(limits: limits(configuration, shares, seed: seed))
         var queryLog: QueryLogWriter?
         do {
@@ -59,6 +61,7 @@ extension ControlState {
                 queryLog: queryLog,
                 host: host
             )
+            state.gossip.holdQueries(of: server, configuration, isMember: isMember, at: now)
             try state.restore(objects, zone, at: now)
             // Free the memory that replaying the log has used.
             objects = SavedObjects()
@@ -87,15 +90,6 @@ extension ControlState {
                 querySample: configuration.log.querySample
             )
         )
-    }
-
-    private static func zone(
-        _ dns: Configuration.DNS,
-        _ logger: Logger
-    ) throws(StartupError) -> StaticZone {
-        var warnings: [String] = []
-        defer { for warning in warnings { logger.warning("\(warning)") } }
-        return try ZoneFiles.read(dns.zoneFiles, warnings: &warnings)
     }
 
     /// Fills the registry, then opens the sandboxes: the first question finds every name in its place.
@@ -152,7 +146,8 @@ extension ControlState {
 
     /// Applies a new configuration without closing sockets that stay.
     mutating func reload(_ fresh: Configuration) throws(StartupError) {
-        let zone = try Self.zone(fresh.dns, logger)
+        var fresh = fresh
+        let zone = try ZoneFiles.load(&fresh.dns, running: configuration.dns.faults, logger)
         try applyFile(fresh)
         for key in fresh.keysAwaitingRestart(running: configuration) {
             logger.warning("this key takes effect at the next start", metadata: ["key": "\(key)"])
@@ -172,7 +167,7 @@ extension ControlState {
     /// read.
     private func routes(else usual: [UpstreamChoice]) -> UpstreamRoutes {
         let dns = configuration.dns
-        return UpstreamRoutes(
+        return host.upstreams.routes(
             defaults: dns.upstreams ?? host.upstreams.read() ?? usual,
             domains: dns.domains.map { rule in
                 .init(name: rule.domain, upstreams: rule.upstreams)
@@ -181,10 +176,9 @@ extension ControlState {
     }
 
     /// Forwards to the engine's servers, unless the configuration names others.
-    mutating func follow(engineServers texts: [String]) {
-        let servers = texts.compactMap { IPAddress($0) }
-        if servers == host.upstreams.engineServers { return }
-        host.upstreams.engineServers = servers
+    mutating func follow(engineServers: [String], search: [String]) {
+        host.upstreams.engineServers = engineServers.compactMap { IPAddress($0) }
+        host.upstreams.engineSearch = search.compactMap { try? DomainName($0) }
         rereadHostUpstreams()
     }
 

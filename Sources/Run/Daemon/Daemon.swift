@@ -65,6 +65,7 @@ package struct Daemon: Sendable {
                 configuration,
                 inherited: inherited,
                 engineServers: servers,
+                isMember: isMember,
                 logger: logger
             )
         }

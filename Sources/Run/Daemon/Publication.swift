@@ -67,7 +67,7 @@ struct Publication {
         }
         if moved.isEmpty { return }
         for sandbox in registry.sandboxes.values
-        where (sandbox.isInternal || !sandbox.upstreams.isEmpty)
+        where (sandbox.isInternal || sandbox.hasOwnRoutes || !sandbox.upstreams.isEmpty)
             && sandbox.networks.contains(where: { moved.contains($0) })
         {
             refresh(sandbox, registry, keeper)

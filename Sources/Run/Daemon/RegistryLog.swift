@@ -273,6 +273,10 @@ struct RegistryLog: ~Copyable {
             if let text = sandbox.owner?.hosts.text, text != "" {
                 record["extraHosts"] = .string(text)
             }
+            if sandbox.owner?.hasOwnRoutes == true { record["ownRoutes"] = true }
+            if let names = sandbox.owner?.search, !names.isEmpty {
+                record["search"] = .strings(names.map { "\($0)" })
+            }
             if let names = sandbox.owner?.projectNames, !names.isEmpty {
                 record["projectNames"] = .strings(names.map { "\($0)" })
             }
@@ -375,9 +379,12 @@ struct RegistryLog: ~Copyable {
         request.owner = record["service"]?.stringValue.map {
             Sandbox.Owner(service: $0, stack: record["stack"]?.stringValue ?? "")
         }
-        request.owner?.projectNames = (record["projectNames"]?.arrayValue ?? []).compactMap {
-            try? DomainName($0.stringValue ?? "")
+        func names(_ key: String) -> [DomainName] {
+            (record[key]?.arrayValue ?? []).compactMap { try? DomainName($0.stringValue ?? "") }
         }
+        request.owner?.projectNames = names("projectNames")
+        request.owner?.search = names("search")
+        request.owner?.hasOwnRoutes = record["ownRoutes"] == true
         request.owner?.hosts = ExtraHosts(record["extraHosts"]?.stringValue ?? "")
         let place: Sandbox.Place
         switch request.place {

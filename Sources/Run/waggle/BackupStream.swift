@@ -61,7 +61,10 @@ package enum BackupStream {
     /// The content of a key file.
     static func key(in path: String) throws -> [UInt8] {
         do {
-            return try TextFile.bytes(path: path, bytesMax: SealedBackup.keyFileBytesMax + 2)
+            let limit = SealedBackup.keyFileBytesMax + 2
+            return try path == "-"
+                ? TextFile.standardInput(bytesMax: limit)
+                : TextFile.bytes(path: path, bytesMax: limit)
         } catch {
             throw error.isTooLarge ? BackupKeyFault.size(SealedBackup.keyFileBytesMax + 1) : error
         }

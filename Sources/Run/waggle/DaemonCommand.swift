@@ -107,7 +107,7 @@ package struct DaemonCommand: AsyncParsableCommand {
 
     /// Throws: the first fault that the daemon would find with this environment.
     func checkConfiguration(environment: [String: String]) throws {
-        _ = try loader(environment)().check()
+        _ = try loader(environment)().check(listsFaults: true)
     }
 
     private func loader(_ environment: [String: String]) -> @Sendable () throws -> Configuration {

@@ -56,11 +56,11 @@ extension EndpointCommand {
                 "Remove the endpoint after this time unless it is renewed.",
                 valueName: "seconds"
             )
-        ) var ttl: Int?
+        ) var ttl: Seconds?
         @Option(help: "Probe the endpoint's address: tcp:PORT, http:PORT/PATH or https:PORT/PATH.")
         var check: String?
         @Option(help: ArgumentHelp("Time between two probes; 10 by default.", valueName: "seconds"))
-        var checkInterval: Int?
+        var checkInterval: Seconds?
         @Option(
             help: ArgumentHelp("Host header and TLS server name of the probes.", valueName: "name")
         ) var checkHost: String?
@@ -100,8 +100,8 @@ extension EndpointCommand {
             let lists = [("alias", alias), ("taskAlias", taskAlias), ("port", port)]
             for (key, list) in lists where !list.isEmpty { body[key] = .strings(list) }
             body["pid"] = pid.map { .integer($0) }
-            body["ttl"] = ttl.map { .integer($0) }
-            body["checkInterval"] = checkInterval.map { .integer($0) }
+            body["ttl"] = ttl.map { .integer($0.count) }
+            body["checkInterval"] = checkInterval.map { .integer($0.count) }
             return body
         }
 

@@ -18,7 +18,7 @@ struct FlushCommand: AsyncParsableCommand {
     func validate() throws {
         guard let name else { return }
         do {
-            _ = try DomainName(name)
+            _ = try DomainName(typed: name)
         } catch {
             throw ValidationError("\(name) is not a domain name: \(error)")
         }

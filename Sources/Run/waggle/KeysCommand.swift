@@ -97,7 +97,7 @@ private enum KeyText {
     static func read(_ file: String?) throws -> String {
         let text: String
         do {
-            if let file {
+            if let file, file != "-" {
                 text = try SavedText.text(TextFile.bytes(path: file, bytesMax: bytesMax))
             } else {
                 text = try SavedText.text(TextFile.standardInput(bytesMax: bytesMax))

@@ -26,18 +26,27 @@ struct RecordsCommand: AsyncParsableCommand {
         abstract: "List DNS records with their values, owners and ages."
     )
 
-    @Argument(help: ArgumentHelp("Show only this network.", valueName: "net"))
-    var network: String?
+    @Argument(
+        help: ArgumentHelp("Show only this network, or else only this name.", valueName: "net|name")
+    )
+    var subject: String?
     @OptionGroup var json: JSONFlag
     @OptionGroup var socket: SocketOption
 
     func run() async throws {
-        let query = network.map { [APIRequest.Parameter("network", $0)] } ?? []
-        try await socket.daemon(for: "records").show(
-            ["records"],
-            query: query,
-            asJSON: json.json
-        ) { Views.records($0) }
+        let daemon = socket.daemon(for: "records")
+        func ask(_ key: String) async throws -> APIResponse {
+            try await daemon.send("GET", ["records"], query: subject.map { [.init(key, $0)] } ?? [])
+        }
+        let response: APIResponse
+        do {
+            response = try await ask("network")
+        } catch var failure as CommandFailure where failure.status == .absent {
+            response = try await ask("name")
+            failure.why = "no network or name \(subject ?? "") on this node"
+            if response.body.starts(with: "[]".utf8) { throw failure }
+        }
+        try daemon.print(response, asJSON: json.json) { Views.records($0) }
     }
 }
 
@@ -60,7 +69,7 @@ struct ExplainCommand: AsyncParsableCommand {
             throw ValidationError("\(type) is not a record type such as A, AAAA, SRV or TYPE65")
         }
         do {
-            _ = try DomainName(name)
+            _ = try DomainName(typed: name)
         } catch {
             throw ValidationError("\(name) is not a domain name: \(error)")
         }

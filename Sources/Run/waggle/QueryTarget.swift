@@ -61,7 +61,7 @@ package struct QueryTarget: Hashable, Sendable {
         guard let first = asked.first else { throw .noName }
         guard asked.count <= 2 else { throw .surplus(asked[2]) }
         do {
-            name = try DomainName(first)
+            name = try DomainName(typed: first)
         } catch {
             throw .name(first, error)
         }

@@ -16,13 +16,13 @@ struct TopCommand: AsyncParsableCommand {
 
     @Flag(help: "Print once and exit.") var once = false
     @Option(help: ArgumentHelp("Seconds between refreshes.", valueName: "seconds"))
-    var interval: Int = 2
+    var interval = Seconds(2)
     @OptionGroup var json: JSONFlag
     @OptionGroup var socket: SocketOption
 
     func validate() throws {
-        guard (1...3600).contains(interval) else {
-            throw ValidationError("--interval: found \(interval); expected 1 to 3600 seconds")
+        guard (1...3600).contains(interval.count) else {
+            throw ValidationError("--interval: found \(interval.count); expected 1 to 3600 seconds")
         }
     }
 
@@ -41,7 +41,7 @@ struct TopCommand: AsyncParsableCommand {
                 Console.redraw(Views.top(document, since: last))
                 return ""
             }
-            try await Task.sleep(for: .seconds(interval))
+            try await Task.sleep(for: .seconds(interval.count))
         }
     }
 }

@@ -13,7 +13,11 @@ extension ServicePort {
             parts[2].utf8.allSatisfy({ (48...57).contains($0) }),
             let port = UInt16(parts[2]), port > 0
         else { return nil }
-        self.init(transport: transport, name: String(parts[1]), port: port)
+        // `_http` is how the SRV name has it.
+        let name = parts[1].dropFirst(
+            parts[1].count > 1 && parts[1].first == "_" && parts[1].dropFirst().first != "_" ? 1 : 0
+        )
+        self.init(transport: transport, name: String(name), port: port)
     }
 }
 
@@ -46,9 +50,7 @@ extension EndpointRequest {
         ip6 = try Self.ipv6(&reader, "ip6")
         findsAddress = try reader.bool("findAddress") ?? false
         target = try reader.parsed("target", as: "a host name; an address belongs in ip or ip6") {
-            text in
-            let name = text.hasSuffix(".") ? String(text.dropLast()) : text
-            return NameRule.isName(name) && IPv4Address(name) == nil ? name : nil
+            NameRule.typed($0).flatMap { IPv4Address($0) == nil ? $0 : nil }
         }
         vip = try Self.ipv4(&reader, "vip")
         vip6 = try Self.ipv6(&reader, "vip6")
@@ -104,14 +106,14 @@ extension EndpointRequest {
         _ plural: String
     ) throws(FieldError) -> [String] {
         try reader.list(key, plural: plural, as: NameRule.nameWanted) {
-            NameRule.isName($0) ? $0 : nil
+            NameRule.typed($0)
         }
     }
 
     private static func check(_ reader: inout ObjectReader) throws(FieldError) -> EndpointCheck? {
         let wanted = "tcp:PORT, http:PORT/PATH or https:PORT/PATH"
         var check = try reader.parsed("check", as: wanted) { EndpointCheck($0) }
-        if let seconds = try reader.int("checkInterval", in: EndpointCheck.intervals) {
+        if let seconds = try reader.seconds("checkInterval", in: EndpointCheck.intervals) {
             if check == nil { throw reader.missing("check", allowed: wanted) }
             check?.intervalSeconds = seconds
         }
@@ -129,7 +131,7 @@ extension EndpointRequest {
     private static func tie(_ reader: inout ObjectReader) throws(FieldError) -> Tie {
         let sandbox = try reader.name("sandbox")
         let pid = try reader.int("pid", in: 1...SandboxRequest.pidMax)
-        let ttl = try reader.int("ttl", in: 1...ttlSecondsMax)
+        let ttl = try reader.seconds("ttl", in: 1...ttlSecondsMax)
         var ties: [(key: String, tie: Tie)] = []
         if let sandbox { ties.append(("sandbox", .sandbox(sandbox))) }
         if let pid { ties.append(("pid", .pid(pid))) }

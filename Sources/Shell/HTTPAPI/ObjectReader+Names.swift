@@ -1,3 +1,4 @@
+import Base
 package import JSONWire
 import Names
 
@@ -9,7 +10,7 @@ extension ObjectReader {
     ///
     /// Throws: `FieldError` for an invalid name.
     package mutating func name(_ key: String) throws(FieldError) -> String? {
-        try parsed(key, as: NameRule.nameWanted) { NameRule.isName($0) ? $0 : nil }
+        try parsed(key, as: NameRule.nameWanted, NameRule.typed)
     }
 
     /// Throws: `FieldError` for a missing key or an invalid name.
@@ -25,6 +26,28 @@ extension ObjectReader {
     /// Throws: `FieldError` for an invalid identifier.
     package mutating func id(_ key: String) throws(FieldError) -> String? {
         try parsed(key, as: NameRule.idWanted) { NameRule.isID($0) ? $0 : nil }
+    }
+
+    /// Reads whole seconds, as a number or as a text such as `2m`.
+    ///
+    /// Throws: `FieldError` for any other value.
+    package mutating func seconds(
+        _ key: String,
+        in range: ClosedRange<Int>
+    ) throws(FieldError) -> Int? {
+        guard let value = value(key) else { return nil }
+        guard
+            let seconds = value.intValue
+                ?? value.stringValue.flatMap({ Duration(typed: $0)?.wholeSeconds }),
+            range.contains(seconds)
+        else {
+            throw wrong(
+                key,
+                value,
+                "\(range.lowerBound) to \(range.upperBound) whole seconds, such as 30 or 2m"
+            )
+        }
+        return seconds
     }
 
     /// Reads an absolute path.
@@ -52,15 +75,16 @@ extension ObjectReader {
         var key = key
         if let plural, value(plural) != nil { key = plural }
         var elements: [Element] = []
-        var seen: Set<Element> = []
+        var (seen, spellings) = (Set<Element>(), Set<String>())
         for (index, text) in texts.enumerated() {
             let place = "\(path(of: key))[\(index)]"
             let found = JSONValue.string(text).shown
             guard let element = parse(text) else {
                 throw FieldError(path: place, .wrong(found: found, allowed: wanted))
             }
+            let isNewSpelling = spellings.insert(text.lowercased()).inserted
             guard seen.insert(element).inserted else {
-                if isStored { continue }
+                if isStored || isNewSpelling { continue }
                 throw FieldError(
                     path: place,
                     .wrong(found: "\(found) again", allowed: "no duplicates")

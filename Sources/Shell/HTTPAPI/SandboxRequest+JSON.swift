@@ -89,7 +89,7 @@ extension SandboxRequest {
             "network",
             plural: "networks",
             as: NameRule.nameWanted
-        ) { NameRule.isName($0) ? $0 : nil }
+        ) { NameRule.typed($0) }
         self.init(name: name, place: place, networks: networks)
         upstreams = try reader.upstreams("upstream", plural: "upstreams") ?? []
         allow = try reader.list("allow", as: "an address or a subnet with zero host bits") {

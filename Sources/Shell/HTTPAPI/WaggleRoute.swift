@@ -12,7 +12,7 @@ package enum WaggleRoute: Sendable, Hashable {
     case endpoints(network: String?, watch: UInt64?)
     case networks(watch: UInt64?)
     case network(name: String, watch: UInt64?)
-    case records(network: String?, watch: UInt64?)
+    case records(network: String?, name: String? = nil, watch: UInt64?)
     /// `type` is the mnemonic as given, "A" by default.
     case explain(name: String, type: String, sandbox: String)
     case addSandbox(SandboxRequest, mayReplace: Bool = false)
@@ -63,8 +63,12 @@ package enum WaggleRoute: Sendable, Hashable {
             let parameters = try Parameters(request, ["network"])
             return .endpoints(network: parameters["network"], watch: parameters.watch)
         case ("records", "GET"):
-            let parameters = try Parameters(request, ["network"])
-            return .records(network: parameters["network"], watch: parameters.watch)
+            let parameters = try Parameters(request, ["network", "name"])
+            return .records(
+                network: parameters["network"],
+                name: parameters["name"],
+                watch: parameters.watch
+            )
         case ("explain", "GET"):
             let parameters = try Parameters(request, ["name", "type", "sandbox"], watchable: false)
             return .explain(
@@ -128,7 +132,7 @@ package enum WaggleRoute: Sendable, Hashable {
         let body = try body(request)
         return try checked { () throws(FieldError) in
             var reader = try ObjectReader(body)
-            let name = try reader.parsed("name", as: "a domain name") { try? DomainName($0) }
+            let name = try reader.parsed("name", as: "a domain name") { try? DomainName(typed: $0) }
             try reader.finish()
             return name
         }

@@ -140,6 +140,10 @@ struct RecordData {
         switch field {
         case LDNS_RDF_TYPE_DNAME:
             return try absolute(word)
+        case LDNS_RDF_TYPE_STR:
+            if word.bytes.count > 255, word.plainBytes.count > 255 { throw .stringBytes }
+        case LDNS_RDF_TYPE_LONG_STR where word.quoting == .none:
+            return "\"\(word.text)\""
         case LDNS_RDF_TYPE_INT8:
             try checkNumber(word, max: 255)
         case LDNS_RDF_TYPE_INT16:

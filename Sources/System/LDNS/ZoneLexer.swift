@@ -68,7 +68,11 @@ struct ZoneLexer {
             if !quoted && isCurlyQuote { throw fault(.curlyQuote) }
             // A quoted string must be the whole word; only service parameters may quote a part of
             // it.
-            if !quoted && word.quoting == .whole { word.quoting = .inside }
+            if !quoted && word.quoting == .whole {
+                // BIND reads `"a""b"` as two strings.
+                if byte == UInt8(ascii: "\"") { break }
+                word.quoting = .inside
+            }
             switch byte {
             case UInt8(ascii: "\""):
                 if !quoted { word.quoting = word.bytes.isEmpty ? .whole : .inside }

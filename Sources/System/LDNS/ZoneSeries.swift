@@ -110,7 +110,9 @@ struct ZoneSeries: Sequence, IteratorProtocol {
 
 extension ZoneWord {
     /// The word as a path, without enclosing quotation marks and escapes.
-    var plainText: String {
+    var plainText: String { String(decoding: plainBytes, as: UTF8.self) }
+
+    var plainBytes: [UInt8] {
         var plain: [UInt8] = []
         var rest = quoting == .whole ? bytes.dropFirst().dropLast() : bytes[...]
         while let byte = rest.popFirst() {
@@ -127,6 +129,6 @@ extension ZoneWord {
                 plain.append(next)
             }
         }
-        return String(decoding: plain, as: UTF8.self)
+        return plain
     }
 }

@@ -89,6 +89,8 @@ package enum ZoneTextFault: Error, Hashable, Sendable {
     case hexadecimal
     /// Too many character strings in one record.
     case strings(limit: Int)
+    /// A character string of more than 255 bytes.
+    case stringBytes
     /// libldns refuses the record data with this status number.
     case data(RecordType, status: UInt32)
     /// libldns accepts the record data, but the result is not a valid record of the type.
@@ -135,6 +137,8 @@ extension ZoneTextFault: CustomStringConvertible {
         case .name(let text, let error): "\(text) is not a name: \(error); correct it"
         case .nameAt(let text): "\(text) starts with the label @; write @ alone for the origin"
         case .number(let text, let max): "\(text) is not a number from 0 to \(max)"
+        case .stringBytes:
+            "a string has more than 255 bytes; split it into several, as in \"abc\" \"def\""
         case .hexadecimal: "an odd number of hexadecimal digits; write two per byte"
         case .data(let type, let status):
             "the data do not fit type \(type): \(libraryText(status)); correct them"

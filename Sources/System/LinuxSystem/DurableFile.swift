@@ -83,11 +83,11 @@ package enum DurableFile {
         try sync(directory.raw, path)
     }
 
-    static func makeDirectories(_ path: String) throws(SystemError) {
+    static func makeDirectories(_ path: String, mode: mode_t = 0o700) throws(SystemError) {
         var made = path.hasPrefix("/") ? "/" : ""
         for part in path.split(separator: "/") {
             made += made.isEmpty || made.hasSuffix("/") ? part : "/" + part
-            if unsafe mkdir(made, 0o700) != 0, errno != EEXIST { throw .last("mkdir \(made)") }
+            if unsafe mkdir(made, mode) != 0, errno != EEXIST { throw .last("mkdir \(made)") }
         }
     }
 }

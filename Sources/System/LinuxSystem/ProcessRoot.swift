@@ -7,6 +7,9 @@ package struct ProcessRoot: Hashable, Sendable {
 
     private var root: String { "/proc/\(pid)/root" }
 
+    /// Its mounts at this moment.
+    package var mounts: MountTable { MountTable(of: pid) }
+
     /// Its path for a file of this process; the same one if no other is found.
     package func path(ofOwn path: String) -> String {
         guard let place = MountEntry.place(of: path), let file = try? FileIdentity(path: path)
@@ -21,6 +24,12 @@ package struct ProcessRoot: Hashable, Sendable {
             if isSame(other) { return other }
         }
         return place.resolved
+    }
+
+    /// Creates one of its folders, with the parents, unless something has that path.
+    package func createFolder(_ path: String) throws(SystemError) {
+        if (try? FileIdentity(path: root + path)) != nil { return }
+        try DurableFile.makeDirectories(root + path, mode: 0o755)
     }
 
     /// This process's path for one of its files.

@@ -210,7 +210,9 @@ package struct TLSSession: ~Copyable, @unchecked Sendable {
         case SSL_ERROR_ZERO_RETURN: isEnded = true
         default:
             let verdict = unsafe SSL_get_verify_result(pointer)
-            throw verdict == Int(X509_V_OK) ? .library(.last) : .certificate(verdict)
+            let isVerifying = unsafe SSL_get_verify_mode(pointer) != SSL_VERIFY_NONE
+            throw verdict == Int(X509_V_OK) || !isVerifying
+                ? .library(.last) : .certificate(verdict)
         }
     }
 }

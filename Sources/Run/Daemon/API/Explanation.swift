@@ -173,7 +173,11 @@ enum Explanation {
         let server = upstream.address.text(scope: upstream.scope, omitting: nil)
         return switch upstream.source {
         case .host: server
-        case .sandbox(let name): "\(server) from inside \(name)"
+        case .sandbox(let name):
+            upstream.stub.map {
+                "\($0.address.text(scope: $0.scope, omitting: nil)) while the traffic of \(name) leaves by the host"
+                    + ($0.address == upstream.address ? "" : ", else \(server) from inside")
+            } ?? "\(server) from inside \(name)"
         }
     }
 

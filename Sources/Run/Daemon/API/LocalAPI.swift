@@ -108,7 +108,7 @@ extension WaggleRoute {
         switch self {
         case .status(let watch), .sandboxes(let watch), .networks(let watch),
             .network(_, let watch),
-            .endpoints(_, let watch), .records(_, let watch), .gossip(.members(_, let watch)):
+            .endpoints(_, let watch), .records(_, _, let watch), .gossip(.members(_, let watch)):
             watch
         default: nil
         }
@@ -152,8 +152,12 @@ extension ControlState {
         case .endpoints(let network, _):
             return list(Reports.endpoints(of: try known(network), self).map { $0.json })
         case .networks: return list(Reports.networks(self).map { $0.json })
-        case .records(let network, _):
-            return list(Reports.records(of: try known(network), self).map { $0.json })
+        case .records(let network, let name, _):
+            return list(
+                Reports.sorted(Reports.records(of: try known(network), self), named: name).map {
+                    $0.json
+                }
+            )
         case .addSandbox(let request, let mayReplace):
             try add(request, mayReplace: mayReplace)
             let report = keeper.sandboxes[request.name].map { Reports.sandbox($0) }
@@ -167,7 +171,7 @@ extension ControlState {
             let ids = try addOrAwait(requests, mayReplace: mayReplace)
             let body: JSONValue = isList ? ["ids": .strings(ids)] : ["id": .optional(ids.first)]
             return APIResponse.json(body, status: 201, index: waiters.index).with(
-                notes: notes.added(ids, in: registry)
+                notes: notes.added(ids, in: registry) + HandmadeOverlays.notes(about: ids, self)
             )
         case .removeEndpoint(let id):
             if upkeep.awaited.remove(where: { $0.id == id }) { return .done }

@@ -8,7 +8,7 @@ extension Reports {
         guard let network = state.registry.networks[name] else { return nil }
         var details = NetworkDetails(name: "\(name)")
         details.id = state.gossip.tables.swarm.names[name].map { "\($0)" }
-        details.subnets = network.subnets.map { "\($0)" }
+        details.subnets = network.declaredSubnets.map { "\($0)" }
         details.sandboxes = state.registry.sandboxes.values
             .filter { $0.networks.contains(name) }.map(\.name).sorted()
         var services: [IPv4Address: DomainName] = [:]

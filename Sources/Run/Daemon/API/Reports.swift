@@ -58,6 +58,13 @@ enum Reports {
         if state.publication.routes.defaults.isEmpty {
             add(.noUpstreams, "no upstreams: only local names resolve")
         }
+        for upstream in state.server.loopingUpstreams(at: Clock.now()) {
+            add(
+                .upstreams,
+                "queries that the upstream \(upstream) does not answer come back from its address, so it may forward them to this node",
+                fix: "let it forward only the names of Waggle's networks, or use another upstream"
+            )
+        }
         if let error = state.saved.problem {
             add(.disk, "state directory: \(error)", fix: "free space there, or check its disk")
         }
@@ -74,7 +81,7 @@ enum Reports {
                 .configuration,
                 "the \(entry.kind) \(entry.name) of a command is not in use: \(entry.reason)",
                 fix:
-                    "run 'waggle \(entry.kind) rm \(entry.name)', or change the configuration file and reload"
+                    "run 'waggle \(entry.kind) rm \(entry.name.asArgument)', or change the configuration file and reload"
             )
         }
         list +=
@@ -82,7 +89,9 @@ enum Reports {
             + failedNodes(state)
         list += failingChecks(state)
         for cause in state.gossip.tables.problems { add(.gossip, cause) }
-        for cause in state.configuration.notYetBuilt { add(.configuration, "\(cause)") }
+        for cause in state.configuration.notYetBuilt + state.configuration.dns.faults {
+            add(.configuration, "\(cause)")
+        }
         return list
     }
 
@@ -139,7 +148,7 @@ enum Reports {
                 NetworkReport(
                     name: "\(name)",
                     isAttached: true,
-                    subnets: network.subnets.map { "\($0)" },
+                    subnets: network.declaredSubnets.map { "\($0)" },
                     endpointCount: network.endpointCount,
                     remoteEndpointCount: network.remoteCount,
                     sandboxCount: network.sandboxCount,
@@ -189,6 +198,16 @@ enum Reports {
             }
         }
         return reports
+    }
+
+    /// By network and name; with `named`, only those whose name contains its labels or is `NAME.NETWORK`.
+    static func sorted(_ records: [RecordReport], named text: String?) -> [RecordReport] {
+        let wanted = text.map { ".\((try? DomainName(typed: $0)).map { "\($0)" } ?? $0)." }
+        return records.filter { record in
+            wanted.map {
+                ".\(record.name).".contains($0) || ".\(record.name).\(record.network)." == $0
+            } ?? true
+        }.sorted { ($0.network, $0.name) < ($1.network, $1.name) }
     }
 
     /// The same for one name in a network.

@@ -82,17 +82,20 @@ enum RequestMapping {
             name: name(request.name)
         )
         // `db.lab.test` on `lab.test` means `db`; a container's name is taken as it is.
-        if !request.isOfContainer, let short = endpoint.name.relative(to: endpoint.network),
-            !short.isRoot
-        {
-            endpoint.name = short
+        let network = endpoint.network
+        func short(_ text: String) -> DomainName {
+            let whole = name(text)
+            return whole.relative(to: network).flatMap {
+                $0.isRoot || request.isOfContainer ? nil : $0
+            } ?? whole
         }
+        endpoint.name = short(request.name)
         endpoint.target = request.target.map(name)
         endpoint.ipv4 = request.ip
         endpoint.ipv6 = request.ip6
         endpoint.service = request.service.map {
             ServiceMembership(
-                name: name($0),
+                name: short($0),
                 id: request.serviceID,
                 vip4: request.vip,
                 vip6: request.vip6

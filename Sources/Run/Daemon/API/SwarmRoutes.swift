@@ -34,6 +34,13 @@ struct SwarmRoutes: Sendable {
                 rest.path.removeFirst(Self.prefix.count + 1)
                 return .whole(try await plans.answer(rest))
             }
+            if request.method == "GET", request.path == Self.prefix + ["queries"] {
+                return try await SwarmQueries(swarm: swarm).answer(
+                    from: request.parameter("from"),
+                    name: request.parameter("name"),
+                    isFailedOnly: request.parameter("failed") == "true"
+                )
+            }
             if request.method == "POST", request.path == Self.prefix + ["deploys", "take-over"] {
                 return try await ServiceRoutes(swarm: swarm).takeOver(request.body)
             }
@@ -145,7 +152,8 @@ struct SwarmRoutes: Sendable {
             return .json(try await ServiceRoutes(swarm: swarm).rebalance(parameter("service")))
         case ("backup", _), ("jobs", _), ("doctor", _), ("overview", _), ("resolver", _),
             ("volumes", _), ("problems", _), ("zone", _), ("export", _), ("departure", _),
-            ("rollouts", _), ("origin", _), ("listeners", _), ("deploys/defaults", _):
+            ("rollouts", _), ("origin", _), ("listeners", _), ("deploys/defaults", _),
+            ("queries", _):
             return RouteError.method(request.method, allowed: ["GET", "HEAD"]).response
         case ("restore", _), ("reconnect", _), ("jobs/run", _), ("rebalance", _),
             ("volumes/move", _), ("volumes/accept", _), ("volumes/unpin", _), ("query", _),

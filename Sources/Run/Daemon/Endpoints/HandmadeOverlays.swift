@@ -60,6 +60,19 @@ enum HandmadeOverlays {
         }
     }
 
+    /// Names the overlay that a user may have meant by the networks of these endpoints.
+    static func notes(about ids: [String], _ state: borrowing ControlState) -> [String] {
+        let networks = Set(ids.compactMap { state.registry.endpoints[$0]?.network }).filter {
+            state.registry.discovery.overlays[$0] == nil
+        }
+        guard !networks.isEmpty, let swarm = state.upkeep.swarmState() else { return [] }
+        return networks.sorted().prefix(10).compactMap { name in
+            NamedOverlay.nearest(to: name, in: swarm).map {
+                "\(name) is no network of the swarm, so no task resolves names on it; did you mean \($0)?"
+            }
+        }
+    }
+
     /// Gives the stored ids to the swarm's gossip, before it announces anything.
     static func restoreOverlays(_ state: inout ControlState) {
         let stored = state.registry.discovery.overlays.mapValues { NetworkID($0) }

@@ -112,11 +112,11 @@ package struct HookWishes: Hashable, Sendable {
         }
 
         func name() throws(FieldError) -> String {
-            try one(NameRule.nameWanted) { NameRule.isName($0) ? $0 : nil }
+            try one(NameRule.nameWanted, NameRule.typed)
         }
 
         func names() throws(FieldError) -> [String] {
-            try list("names: \(NameRule.nameWanted)") { NameRule.isName($0) ? $0 : nil }
+            try list("names: \(NameRule.nameWanted)", NameRule.typed)
         }
 
         func bool() throws(FieldError) -> Bool {

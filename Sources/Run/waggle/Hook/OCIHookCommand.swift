@@ -19,13 +19,13 @@ struct OCIHookCommand: AsyncParsableCommand {
     )
 
     @Option(help: "Seconds to wait while the daemon restarts.")
-    var wait = 5
+    var wait = Seconds(5)
     @Flag(help: "Start the container without DNS when registration fails.")
     var bestEffort = false
     @OptionGroup var socket: SocketOption
 
     func validate() throws {
-        guard (0...300).contains(wait) else {
+        guard (0...300).contains(wait.count) else {
             throw ValidationError("--wait must be 0 to 300 seconds")
         }
     }
@@ -62,7 +62,7 @@ struct OCIHookCommand: AsyncParsableCommand {
             wishes: wishes,
             name: try Self.sandboxName(state, annotations)
         )
-        try await start.run(seconds: wait)
+        try await start.run(seconds: wait.count)
     }
 
     /// Removes the sandbox of a stopped container, if it has the annotation for one.

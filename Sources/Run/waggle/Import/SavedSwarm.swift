@@ -1,4 +1,5 @@
 package import JSONWire
+import SwarmCore
 
 /// Everything that `waggle import` takes from Docker's swarm; docs/reference/files.md has the format.
 ///
@@ -61,6 +62,11 @@ package struct SavedSwarm: Sendable, Equatable {
         return members.filter { $0.id != manager.id }.map { node in
             let token = node.role == "manager" ? root.managerToken : root.workerToken
             return (node.hostname ?? "", "waggle setup --join \(token) \(address)")
-        } + [(first, "waggle setup --import \(file) --key-file \(keyFile)")]
+        } + [
+            (
+                first,
+                "waggle setup --import \(file.quotedForShell) --key-file \(keyFile.quotedForShell)"
+            )
+        ]
     }
 }

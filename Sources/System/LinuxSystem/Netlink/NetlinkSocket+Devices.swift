@@ -13,6 +13,7 @@ private enum Number {
         static let removedRule: UInt16 = 33
         static let getLinks: UInt16 = 18
         static let getAddresses: UInt16 = 22
+        static let getRoute: UInt16 = 26
         static let getRules: UInt16 = 34
     }
 
@@ -65,6 +66,7 @@ private enum Number {
         static let boot: UInt8 = 3
         static let linkScope: UInt8 = 253
         static let unicast: UInt8 = 1
+        static let local: UInt8 = 2
         static let isOnLink: UInt32 = 4
     }
 
@@ -336,6 +338,23 @@ extension NetlinkSocket {
         } catch  where error.error.code == ENODEV {
             return nil
         }
+    }
+
+    /// The way that a packet to an address would take; a refusal if there is none.
+    package func route(
+        to address: IPv4Address
+    ) throws(NetlinkRefusal) -> (isLocal: Bool, router: IPv4Address?) {
+        let found = try send { batch in
+            batch.add(Number.Message.getRoute, []) { message in
+                message.append([Number.version4, 32, 0, 0, 0, 0, 0, 0][...])
+                message.append(UInt32(0))
+                message.put(Number.Route.destination, address.value)
+            }
+        }.first
+        return (
+            found?.bytes.dropFirst(3).first == Number.Route.local,
+            found?.after(8)[Number.Route.router].map { IPv4Address($0.bigEndian) }
+        )
     }
 
     /// The routing rules for IPv4, with their tables and marks.
