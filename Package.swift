@@ -164,7 +164,7 @@ let package = Package(
         core("SwarmCore", ["Base", "Raft", deque, heap]),
         core("Names", ["Base", "Gossip", deque, heap]),
         core("Overlay", ["Base"]),
-        core("Node", ["Base", "Names", "Overlay", "Raft", "SwarmCore", deque]),
+        core("Node", ["Base", "Gossip", "Names", "Overlay", "Raft", "SwarmCore", deque]),
 
         // Wire: bytes <-> values.
         wire("DNSWire", ["Base"]),
@@ -506,7 +506,8 @@ package.targets += [
         .full,
         [
             "Base", "HTTPAPI", "HTTPClient", "JSONWire", "Journal", "JournalWire", "KeyValue",
-            "LinuxSystem", "Names", "Node", "Raft", "RaftNode", "Sodium", "SwarmKitWire", "Terminal",
+            "LinuxSystem", "Names", "Node", "Raft", "RaftNode", "Sodium", "SwarmKitWire",
+            "Terminal",
             "waggle", nioCore, nioPosix,
         ]
     ),

@@ -16,7 +16,7 @@ struct WaitingTests {
         "PathMonitor": (1, "the rate of probes"),
         "PeerProbes": (1, "the time for other nodes' probes to arrive"),
         "EngineLink": (2, "an engine does not announce its start"),
-        "GossipControl": (1, "the pause before a start or the addresses are checked again"),
+        "GossipControl": (1, "the pause that `GossipLifecycle` has chosen"),
         "SwarmLogs": (1, "the pause that `LogFollower` has chosen"),
         "RemoteTasks": (1, "the lifetime of an idle call"),
         "TransferManager": (1, "it limits how often a large state is searched"),

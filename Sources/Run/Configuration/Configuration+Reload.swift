@@ -18,6 +18,7 @@ extension Configuration {
             ("gossip.profile", gossip?.profile == running.gossip?.profile),
             ("gossip.delegate", gossip?.delegate == running.gossip?.delegate),
             ("gossip.keys", gossip?.keys == running.gossip?.keys),
+            ("gossip.insecure", gossip?.isInsecure == running.gossip?.isInsecure),
             ("cluster", cluster == running.cluster),
             ("engine", engine == running.engine && allowed == running.allowed),
             ("metrics.listen", metrics.listen == running.metrics.listen),

@@ -137,8 +137,10 @@ extension Configuration {
         package var join: [SeedAddress]
         package var profile: Profile
         package var delegate: Delegate
-        /// The first key encrypts, all keys decrypt; empty without encryption.
+        /// The first key encrypts, all keys decrypt.
         package var keys: [GossipKey]
+        /// Whether gossip runs in clear text while there are no keys.
+        package var isInsecure = false
 
         package init(
             bind: SocketEndpoint,

@@ -50,6 +50,7 @@ struct ConfigurationKey {
         ConfigurationKey("gossip.profile", .text),
         ConfigurationKey("gossip.delegate", .text),
         ConfigurationKey("gossip.keys", .list),
+        ConfigurationKey("gossip.insecure", .truth),
         ConfigurationKey("cluster.listen", .text),
         ConfigurationKey("cluster.advertise", .text),
         ConfigurationKey("cluster.init", .truth),

@@ -25,6 +25,7 @@ extension ConfigurationReader {
         let delegate: Configuration.Gossip.Delegate =
             try choice("delegate", of: &reader) ?? .networkdb
         let keys = try keys(&reader)
+        let isInsecure = try reader.bool("insecure") ?? false
         let loopbackPort = try reader.int("loopbackPort", in: 0...65_535).map { UInt16($0) }
         try reader.finish()
         // Secure default: listen on loopback only, unless other nodes are configured.
@@ -36,7 +37,7 @@ extension ConfigurationReader {
         let all: IPAddress = speaksV6 ? .v6(IPv6Address(high: 0, low: 0)) : .v4(IPv4Address(0))
         let address = isAlone ? .v4(IPv4Address(127, 0, 0, 1)) : all
         let port = isAlone ? loopbackPort ?? Self.gossipPort : Self.gossipPort
-        return Configuration.Gossip(
+        var gossip = Configuration.Gossip(
             bind: bind ?? SocketEndpoint(address: address, port: port),
             isExplicit: bind != nil || !isAlone,
             advertise: advertise,
@@ -45,6 +46,8 @@ extension ConfigurationReader {
             delegate: delegate,
             keys: keys
         )
+        gossip.isInsecure = isInsecure
+        return gossip
     }
 
     /// Keys are secret, so errors contain their position and length but not their text.
@@ -66,6 +69,9 @@ extension ConfigurationReader {
                     path: path,
                     .wrong(found: "a key again", allowed: "each key once")
                 )
+            }
+            guard keys.count < 16 else {
+                throw FieldError(path: path, .wrong(found: "a 17th key", allowed: "16 at most"))
             }
             keys.append(key)
         }

@@ -69,7 +69,7 @@ package struct Daemon: Sendable {
                 logger: logger
             )
         }
-        let gossip = GossipControl(loop: loop, logger: logger)
+        let gossip = GossipControl(configuration, loop: loop, logger: logger)
         let swarm: NodeRuntime
         let machine: LinuxMachine
         do {

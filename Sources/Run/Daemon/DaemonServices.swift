@@ -55,7 +55,7 @@ struct ReloadService {
     private func reload() async {
         do {
             let fresh = try reread()
-            let old = try await loop.perform { $0.configuration }
+
             let failure = try await loop.perform { state -> StartupError? in
                 do throws(StartupError) {
                     try state.reload(fresh)
@@ -66,7 +66,7 @@ struct ReloadService {
             }
             if let failure { throw failure }
             await flush()
-            gossip.reload(fresh, after: old)
+            await gossip.reload(fresh)
             if overlay.value != fresh.overlay { overlay.publish(fresh.overlay) }
             external.publish(fresh.dns.external)
             logger.info("configuration reloaded")

@@ -4,9 +4,9 @@ import Agent
 import Base
 import ClusterPort
 import LinuxSystem
-import Logging
+package import Logging
 import Manager
-import Node
+package import Node
 import NodeStore
 import SwarmCore
 import Waiting
@@ -271,7 +271,8 @@ struct NodeLoop: ~Copyable {
 }
 
 extension Logger {
-    fileprivate func log(_ line: NodeLog) {
+    /// Writes a line of an engine.
+    package func log(_ line: NodeLog) {
         let level: Level =
             switch line.level {
             case .info: .info

@@ -26,14 +26,7 @@ enum CommandHint {
     /// For arguments that the parser has refused; nil if nothing is near.
     static func failure(for arguments: [String]) -> CommandFailure? {
         let path = CommandPath(arguments, root: Waggle.self)
-        if path.words == ["join"], arguments.contains(where: { $0.hasPrefix("--token") }) {
-            return CommandFailure(
-                .usage,
-                what: "join",
-                why: "this command is for gossip alone",
-                advice: "did you mean 'docker swarm join'?"
-            )
-        }
+
         guard !path.next.isEmpty, let word = arguments.dropFirst(path.words.count).first,
             word.first != "-"
         else { return nil }

@@ -50,7 +50,11 @@ struct KeysCommand: ParsableCommand {
         @OptionGroup var socket: SocketOption
 
         func run() async throws {
-            let text = try KeyText.read(file)
+            let text = try KeyText.read(
+                file,
+                for: "keys add",
+                "a file with 16, 24 or 32 bytes in base64"
+            )
             let body: JSONValue = ["key": .string(text)]
             let daemon = socket.daemon(for: "keys", "add")
             let response = try await daemon.send("POST", ["keys"], body: body.bytes)
@@ -90,11 +94,11 @@ struct KeysCommand: ParsableCommand {
     }
 }
 
-/// Reads a key from a file or stdin, never from an argument, which every user could see.
-private enum KeyText {
+/// Reads a key from a file or stdin, which other users cannot see as they see an argument.
+enum KeyText {
     private static let bytesMax = 4096
 
-    static func read(_ file: String?) throws -> String {
+    static func read(_ file: String?, for command: String, _ wanted: String) throws -> String {
         let text: String
         do {
             if let file, file != "-" {
@@ -105,9 +109,9 @@ private enum KeyText {
         } catch {
             throw CommandFailure(
                 .failed,
-                what: "keys add",
+                what: command,
                 why: "\(file ?? "standard input"): \(error)",
-                advice: "specify a file with 16, 24 or 32 bytes in base64"
+                advice: "specify \(wanted)"
             )
         }
         return String(text.filter { !$0.isWhitespace })

@@ -48,7 +48,8 @@ package struct Waggle: AsyncParsableCommand {
             CommandGroup(
                 name: "Gossip cluster",
                 subcommands: [
-                    MembersCommand.self, JoinCommand.self, LeaveCommand.self, ForgetCommand.self,
+                    MembersCommand.self, JoinCommand.self, JoinTokenCommand.self, LeaveCommand.self,
+                    ForgetCommand.self,
                     AuditCommand.self, KeysCommand.self,
                 ]
             ),

@@ -30,7 +30,15 @@ extension GossipLoop {
                     restarting.append(reply)
                 }
             case .forget(let name, let isPrune, let reply):
-                guard membership.table[name] != nil || delegate.status(of: name) != nil else {
+                // With NetworkDB, each run of a node adds a dash and twelve digits to its name.
+                let runs = membership.lostNodes.filter {
+                    $0 == name || "\($0)".dropLast(12) == "\(name)-"
+                }
+                for run in runs where run != name { membership.handle(.forget(run), at: now) }
+                guard
+                    !runs.isEmpty || membership.table[name] != nil
+                        || delegate.status(of: name) != nil
+                else {
                     reply(.failure(.unknownMember(name)))
                     continue
                 }
@@ -59,11 +67,7 @@ extension GossipLoop {
     /// Changes the keys from the next message on.
     private mutating func apply(_ change: KeyChange) throws(KeyRingFault) {
         var keyring = codec.keyring
-        switch change {
-        case .add(let key): try keyring.add(key)
-        case .use(let key): try keyring.use(key)
-        case .remove(let key): try keyring.remove(key)
-        }
+        try keyring.apply(change)
         // Queued datagrams were encrypted with the old keys, so they go first.
         flush()
         codec.install(keyring)

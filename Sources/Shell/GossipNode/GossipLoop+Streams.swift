@@ -43,7 +43,7 @@ extension GossipLoop {
         case .pushPull(var pushPull):
             pushPull.userState = delegate.state(isJoin: pushPull.isJoin)
             isGreeting = pushPull.isJoin && isFindingAddress
-            (origin, message) = (.openedForPushPull, .pushPull(pushPull))
+            (origin, message) = (.openedForPushPull(peer), .pushPull(pushPull))
         case .ping(let ping): (origin, message) = (.openedForPing, .ping(ping))
         }
         guard streams.hasRoomToOpen, let descriptor = connect(to: peer) else {
@@ -148,11 +148,30 @@ extension GossipLoop {
             }
         case .fault(let fault):
             counters.add(fault)
+            noteKeys(fault, of: stream, at: now)
             refuse(stream, fault, at: now)
         case .ended(let isBroken):
             if isBroken { countBroken(stream) }
             fail(stream, at: now)
         }
+    }
+
+    /// Reports a peer with other keys, but no program that speaks another protocol.
+    private mutating func noteKeys(_ fault: StreamFault, of stream: GossipStream, at now: Moment) {
+        switch fault {
+        case .seal, .noKeys: break
+        case .notEncrypted where MessageType(rawValue: streams.scratch[0]) != nil: break
+        default: return
+        }
+        let event: MembershipEvent
+        switch stream.origin {
+        case .openedForPushPull(let peer): event = .otherKeys(peer, isCalled: true)
+        case .accepted(let peer) where streams.nextStranger <= now:
+            streams.nextStranger = now.advanced(milliseconds: 1_000)
+            event = .otherKeys(peer, isCalled: false)
+        default: return
+        }
+        inbox.note(GossipEvent(moment: now, event: event, member: nil))
     }
 
     /// Handles a peer's request.

@@ -11,7 +11,7 @@ final class GossipStream {
     enum Origin {
         /// A peer opened it.
         case accepted(SocketEndpoint)
-        case openedForPushPull
+        case openedForPushPull(SocketEndpoint)
         case openedForPing
         /// For a message without an answer.
         case openedToSend

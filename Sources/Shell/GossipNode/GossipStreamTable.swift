@@ -24,6 +24,8 @@ struct GossipStreamTable: ~Copyable {
     /// up.
     private var nextAccepted: UInt64 = .max >> 1
     var scratch = [UInt8](repeating: 0, count: readBytesMax)
+    /// Until then, no further peer with other keys is reported, so that a flood displaces no events.
+    var nextStranger = Moment.zero
     /// Released for a moment to accept a stream when no descriptor is left.
     private var spare: Descriptor?
 

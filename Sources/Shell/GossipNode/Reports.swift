@@ -54,13 +54,6 @@ package struct UserEvent: Hashable, Sendable {
     }
 }
 
-/// A change to a cluster's keyring.
-package enum KeyChange: Hashable, Sendable {
-    case add(SecretKey)
-    case use(SecretKey)
-    case remove(SecretKey)
-}
-
 /// A listed key, without its bytes.
 package struct KeyReport: Hashable, Sendable {
     /// The first 8 hexadecimal digits of the key's SHA-256.

@@ -6,7 +6,9 @@ package enum GossipRoute: Sendable, Hashable {
     /// `isAll` includes earlier runs of nodes.
     case members(isAll: Bool, watch: UInt64?)
     case forget(String)
-    case join([SeedAddress])
+    case join(Join)
+    /// What the next node needs to join.
+    case invitation
     case leave
     case keys
     /// The key in base64, which the key store parses, so that no error can reveal it.
@@ -20,20 +22,34 @@ package enum GossipRoute: Sendable, Hashable {
     package static let addressesMax = 64
     package static let addressWanted = "ADDRESS, ADDRESS:PORT, [ADDRESS6]:PORT, HOST or HOST:PORT"
 
-    /// Reads the body of `POST join`.
-    package static func addresses(_ body: JSONValue) throws(FieldError) -> [SeedAddress] {
-        var reader = try ObjectReader(body)
-        let list = try reader.list("address", plural: "addresses", as: addressWanted) {
-            SeedAddress($0, defaultPort: port)
+    /// The body of `POST join`.
+    package struct Join: Sendable, Hashable {
+        package let seeds: [SeedAddress]
+        /// The daemon parses it, so that no error can reveal it.
+        package let token: String?
+        package let isInsecure: Bool
+
+        init(_ body: JSONValue) throws(FieldError) {
+            var reader = try ObjectReader(body)
+            seeds = try reader.list("address", plural: "addresses", as: addressWanted) {
+                SeedAddress($0, defaultPort: port)
+            }
+            token = try reader.string("token")
+            isInsecure = try reader.bool("insecure") ?? false
+            try reader.finish()
+            guard (1...addressesMax).contains(seeds.count) else {
+                throw FieldError(
+                    path: "addresses",
+                    .wrong(found: "\(seeds.count) of them", allowed: "1 to \(addressesMax)")
+                )
+            }
+            if isInsecure, token != nil {
+                throw FieldError(
+                    path: "insecure",
+                    .wrong(found: "it beside a token", allowed: "only one of them")
+                )
+            }
         }
-        try reader.finish()
-        guard (1...addressesMax).contains(list.count) else {
-            throw FieldError(
-                path: "addresses",
-                .wrong(found: "\(list.count) of them", allowed: "1 to \(addressesMax)")
-            )
-        }
-        return list
     }
 
     /// Checks the body of `POST leave`; leaving takes the endpoints out of answers with or without `drain`.

@@ -94,6 +94,9 @@ package enum WaggleRoute: Sendable, Hashable {
         case ("keys", "GET"):
             _ = try Parameters(request, [], watchable: false)
             return .gossip(.keys)
+        case ("join-token", "GET"):
+            _ = try Parameters(request, [], watchable: false)
+            return .gossip(.invitation)
         case ("keys", "POST"):
             let body = try body(request)
             return .gossip(
@@ -102,7 +105,7 @@ package enum WaggleRoute: Sendable, Hashable {
         case ("join", "POST"):
             let body = try body(request)
             return .gossip(
-                .join(try checked { () throws(FieldError) in try GossipRoute.addresses(body) })
+                .join(try checked { () throws(FieldError) in try GossipRoute.Join(body) })
             )
         case ("leave", "POST"):
             let body = request.body.isEmpty ? [:] : try body(request)
@@ -112,7 +115,8 @@ package enum WaggleRoute: Sendable, Hashable {
             _ = try Parameters(request, [], watchable: false)
             return .audit
         case ("keys", _): throw .method(request.method, allowed: ["GET", "HEAD", "POST"])
-        case ("members", _): throw .method(request.method, allowed: ["GET", "HEAD"])
+        case ("members", _), ("join-token", _):
+            throw .method(request.method, allowed: ["GET", "HEAD"])
         case ("join", _), ("leave", _), ("audit", _), ("flush", _):
             throw .method(request.method, allowed: ["POST"])
         case ("sandboxes", _), ("networks", _), ("endpoints", _):

@@ -2,7 +2,7 @@ package import Base
 
 /// The address that `waggle join` has opened, and what becomes of it when the machine's addresses change.
 ///
-/// Its user may trust that one network, and so use no keys. An address on another network would
+/// Its user has chosen that one network, and may use no keys. An address on another network would
 /// open the port to strangers, as when a VPN is down and only the public address is left. So gossip
 /// follows a new address only within the same subnet, and otherwise waits.
 package struct JoinedAddress: Hashable, Sendable {

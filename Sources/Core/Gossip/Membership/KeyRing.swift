@@ -1,3 +1,5 @@
+package import Base
+
 /// One secret of a keyring, for AES-128, AES-192 or AES-256.
 ///
 /// Never written anywhere: printing, dumping and reflection show only its length.
@@ -35,6 +37,8 @@ package struct KeyRing: Hashable, Sendable {
 
     /// A keyring without keys: nothing is encrypted.
     package init() {}
+    /// A keyring with one key.
+    package init(_ key: SecretKey) { keys = [key] }
 
     /// Throws: `KeyRingFault.duplicate`, `.full`.
     package init(_ keys: [SecretKey]) throws(KeyRingFault) {
@@ -69,6 +73,16 @@ package struct KeyRing: Hashable, Sendable {
         if place == 0 { throw .primary }
         keys.remove(at: place)
     }
+
+    /// Makes one change.
+    package mutating func apply(_ change: KeyChange) throws(KeyRingFault) {
+        switch change {
+        case .add(let key): try add(key)
+        case .use(let key): try use(key)
+        case .remove(let key): try remove(key)
+        case .replace(let ring): self = ring
+        }
+    }
 }
 
 /// Why a change of the keyring was refused.
@@ -82,4 +96,28 @@ package enum KeyRingFault: Error, Hashable, Sendable {
     /// The key is the primary one; another key has to become primary before its removal.
     case primary
     case full(limit: Int)
+
+    /// What a person reads.
+    package var complaint: Complaint {
+        switch self {
+        case .length: "key: expected base64 of 16, 24 or 32 bytes"
+        case .duplicate: "this key is already installed"
+        case .unknown: Complaint("no such key", fix: "see 'waggle keys ls'")
+        case .primary:
+            Complaint(
+                "this is the primary key",
+                fix: "use another one first: waggle keys use FINGERPRINT"
+            )
+        case .full(let limit):
+            Complaint("there are \(limit) keys", fix: "remove one that no node uses")
+        }
+    }
+}
+
+/// A change to a cluster's keyring.
+package enum KeyChange: Hashable, Sendable {
+    case add(SecretKey)
+    case use(SecretKey)
+    case remove(SecretKey)
+    case replace(KeyRing)
 }

@@ -29,6 +29,11 @@ extension Membership {
             }
         case .dead(let dead):
             if isDoubtful(dead, at: now) { return }
+            if dead.isLeave,
+                lost.contains(where: { $0.node == dead.node && $0.incarnation <= dead.incarnation })
+            {
+                return forget(dead.node, at: now)
+            }
             let effects = table.receive(dead, at: now)
             execute(effects, at: now)
             if dead.node == own, !effects.isEmpty { answerAccuser(to: source) }

@@ -14,6 +14,7 @@ extension Membership {
     /// A member that was declared dead and may only be unreachable.
     struct Lost: Sendable {
         let node: NodeName
+        let incarnation: Incarnation
         let address: PeerAddress
         let since: Moment
     }
@@ -232,7 +233,9 @@ extension Membership {
             return
         }
         if lost.count >= Self.lostMax { lost.removeFirst() }
-        lost.append(Lost(node: member.node, address: peer, since: now))
+        lost.append(
+            Lost(node: member.node, incarnation: member.incarnation, address: peer, since: now)
+        )
         if rejoinAt == nil { rejoinAt = nextKnock(at: now) }
     }
 

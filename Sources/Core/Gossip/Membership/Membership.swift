@@ -377,15 +377,22 @@ package struct Membership: ~Copyable, Engine {
         awareness = min(max(awareness + delta, 0), rules.awarenessMax - 1)
     }
 
-    private mutating func forget(_ node: NodeName, at now: Moment) {
-        guard let member = table[node], !member.isPresent, table.forget(node) else { return }
+    /// The dead members that this node still looks for, also after their removal from the table.
+    package var lostNodes: [NodeName] { lost.map(\.node) }
+
+    /// Removes a dead member, and tells the others, who do the same and pass it on.
+    mutating func forget(_ node: NodeName, at now: Moment) {
+        let member = table[node]
+        guard member?.isPresent != true,
+            let incarnation = member?.incarnation
+                ?? lost.last(where: { $0.node == node })?.incarnation
+        else { return }
+        lost.removeAll { $0.node == node }
+        queueBroadcast(.dead(Dead(node: node, incarnation: incarnation, accuser: node)), at: now)
+        if member?.state != .left { put(.event(.left(node))) }
+        guard table.forget(node) else { return }
         order.removeAll { $0 == node }
         cursor = 0
-        lost.removeAll { $0.node == node }
-        queueBroadcast(
-            .dead(Dead(node: node, incarnation: member.incarnation, accuser: node)),
-            at: now
-        )
         put(.event(.reaped(node)))
     }
 }

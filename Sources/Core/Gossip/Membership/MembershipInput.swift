@@ -122,6 +122,8 @@ package enum MembershipEvent: Hashable, Sendable {
     case conflict(NodeName, at: PeerAddress?)
     /// A peer's table cannot be merged with ours: the versions are incompatible.
     case incompatible(PeerAddress?)
+    /// A peer's stream cannot be read with this node's keys; `isCalled`: this node has opened it.
+    case otherKeys(PeerAddress, isCalled: Bool)
     /// No node answered, or the host name does not resolve; the next try is after `retryIn`
     /// milliseconds.
     case joinFailed(SeedAddress, isResolved: Bool, retryIn: UInt64)
@@ -146,7 +148,8 @@ extension MembershipEvent {
             .reaped(let node), .datagramsLost(let node), .conflict(let node, _),
             .restarting(let node):
             node
-        case .incompatible, .joinFailed, .joinSucceeded, .joinRefused, .isolated, .reconnected,
+        case .incompatible, .otherKeys, .joinFailed, .joinSucceeded, .joinRefused, .isolated,
+            .reconnected,
             .stalled:
             nil
         }

@@ -17,7 +17,8 @@ extension Serf {
             comeBack()
             announce()
         case .conflict: counts.conflicts += 1
-        case .suspected, .cleared, .degraded, .recovered, .reaped, .incompatible, .joinFailed,
+        case .suspected, .cleared, .degraded, .recovered, .reaped, .incompatible, .otherKeys,
+            .joinFailed,
             .joinRefused, .datagramsLost, .isolated, .reconnected, .stalled, .restarting:
             break
         }

@@ -25,7 +25,7 @@ extension NetworkDB {
             guard rules.extensions.contains(.digests) else { break }
             nodes[node]?.lacksDatagrams = true
             streamSyncAt = streamSyncAt ?? now
-        case .suspected, .conflict, .incompatible, .joinFailed, .joinRefused, .isolated,
+        case .suspected, .conflict, .incompatible, .otherKeys, .joinFailed, .joinRefused, .isolated,
             .restarting:
             break
         }

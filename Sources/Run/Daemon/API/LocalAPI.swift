@@ -53,26 +53,9 @@ struct LocalAPI: Sendable {
         }
     }
 
-    private static let isOff = APIResponse.failure(
-        503,
-        "gossip is off; see gossip in 'waggle status'"
-    )
-
     private func answer(_ route: GossipRoute) async throws -> APIResponse {
-        if case .join(let seeds) = route {
-            return .json(
-                try await gossip.join(seeds),
-                index: try await loop.perform { $0.waiters.index }
-            )
-        }
-        if case .leave = route {
-            if await !gossip.isOutside, let refusal = route.refusalInSwarm { return refusal }
-            try await gossip.leaveCluster()
-            return .done
-        }
-        guard let gossip = gossip.service else { return Self.isOff }
         let index = try await loop.perform { state in state.waiters.index }
-        let response = await gossip.answer(route, index: index)
+        let response = try await gossip.answer(route, index: index)
         guard case .forget(let node) = route else { return response }
         // The list of members may have dropped the node by itself.
         let hadNames = try await loop.perform { $0.gossip.tables.lostNames.forget(node) }
@@ -92,7 +75,7 @@ struct LocalAPI: Sendable {
     }
 
     private func audit() async throws -> APIResponse {
-        if gossip.service == nil { return Self.isOff }
+        _ = try await gossip.current()
         guard let differences = try await loop.audit() else {
             return .failure(
                 503,

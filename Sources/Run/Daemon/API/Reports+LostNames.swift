@@ -23,7 +23,7 @@ extension Reports {
                 Problem(
                     .gossip,
                     "gossip: \(node) does not answer, and its names are gone: \(names)",
-                    fix: "start Waggle there, or run 'waggle forget \(node)' here"
+                    fix: "start Waggle there with the cluster's key, or run 'waggle forget \(node)'"
                 )
             )
         }

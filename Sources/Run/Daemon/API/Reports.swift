@@ -85,7 +85,8 @@ enum Reports {
             )
         }
         list +=
-            [state.gossip.lostAddress].compactMap(\.self) + state.gossip.problems
+            state.gossip.status.problems.map { Problem(.gossip, $0) }
+            + (state.gossip.service?.problems ?? [])
             + failedNodes(state)
         list += failingChecks(state)
         for cause in state.gossip.tables.problems { add(.gossip, cause) }

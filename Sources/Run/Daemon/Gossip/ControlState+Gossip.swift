@@ -1,3 +1,4 @@
+import Node
 import Base
 import Gossip
 import GossipNode
@@ -14,11 +15,11 @@ extension ControlState {
 
     /// Begins to announce this node's endpoints, and to take those of other nodes.
     mutating func begin(_ service: GossipService) {
-        gossip.plane = .serving
         gossip.service = service
         gossip.problems = service.problems
         if service.isOfSwarm { HandmadeOverlays.restoreOverlays(&self) }
         if let run = service.run { tell(.began(run)) }
+        tell(.lockedOut(gossip.status.isLockedOut))
         // Events that came before this are reported only once they are taken.
         followGossip()
     }
@@ -26,10 +27,19 @@ extension ControlState {
     /// Ends the exchange with a gossip cluster: the names of its other nodes leave the answers.
     mutating func endGossip() {
         gossip.service = nil
-        gossip.plane = .off
+
         gossip.problems = []
-        gossip.lostAddress = nil
+
         tell(.ended)
+    }
+
+    mutating func show(_ status: GossipLifecycle.Status) {
+        for problem in status.problems where !gossip.status.problems.contains(problem) {
+            logger.warning("\(problem)")
+        }
+        gossip.status = status
+        tell(.lockedOut(status.isLockedOut))
+        waiters.notify()
     }
 
     /// Changes what the swarm adds to the gossip tables, and announces it.

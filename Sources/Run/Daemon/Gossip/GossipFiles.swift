@@ -1,3 +1,4 @@
+import Node
 import Base
 import FoundationEssentials
 import Gossip
@@ -34,7 +35,7 @@ package struct GossipFiles: Sendable {
             guard error.isNoSuchFile else { throw error }
             return try replaceID()
         }
-        guard let id = Hexadecimal.bytes(text.filter { !$0.isWhitespace }),
+        guard let id = [UInt8](hexadecimal: text.filter { !$0.isWhitespace }),
             id.count == NodeMeta.idBytes
         else { throw Damaged(description: "\(idPath) is not 32 hexadecimal digits") }
         return id
@@ -143,10 +144,49 @@ package struct GossipFiles: Sendable {
         return try KeyRing(try texts.map { try SecretKey(base64: $0) })
     }
 
-    func keep(_ keyring: KeyRing) throws(SystemError) {
+    /// Nil removes them.
+    func keep(_ keyring: KeyRing?) throws {
+        guard let keyring else { return try remove(keysPath) }
         let texts = keyring.keys.map { Base64.encode($0.bytes) }
         let document: JSONValue = ["keys": .strings(texts)]
         try DurableFile.replace(keysPath, with: document.bytes + [0x0a])
+    }
+
+    /// What `waggle join` has asked for; nil if the node was not told to join.
+    func join() throws -> StoredJoin? {
+        guard hasJoined else { return nil }
+        var reader = try ObjectReader(
+            try JSONValue(file: try TextFile.bytes(path: joinPath, bytesMax: Self.bytesMax))
+        )
+        var join = StoredJoin()
+        join.seeds = try reader.list("seeds", as: GossipRoute.addressWanted) {
+            SeedAddress($0, defaultPort: GossipRoute.port)
+        }
+        let subnet = try reader.parsed("subnet", as: "a subnet") { CIDR($0) }
+        join.opened = try reader.parsed("address", as: "an IP address") { IPAddress($0) }
+            .map { JoinedAddress($0, subnet: subnet) }
+        join.ownsKeys = try reader.bool("ownsKeys") ?? false
+        join.isInsecure = try reader.bool("insecure") ?? false
+        return join
+    }
+
+    /// Nil removes it; that and a first join also forget where the members were.
+    func keep(_ join: StoredJoin?) throws {
+        guard let join else { return try remove(joinPath) }
+        if (try? self.join()) == nil { try keep(members: []) }
+        var document: JSONValue = ["seeds": .strings(join.seeds.map { "\($0)" })]
+        document["address"] = join.opened.map { .string("\($0.address)") }
+        document["subnet"] = join.opened?.subnet.map { .string("\($0)") }
+        document["ownsKeys"] = join.ownsKeys ? .bool(true) : nil
+        document["insecure"] = join.isInsecure ? .bool(true) : nil
+        try DurableFile.replace(joinPath, with: document.bytes + [0x0a])
+    }
+
+    private func remove(_ path: String) throws {
+        guard FileManager.default.fileExists(atPath: path) else { return }
+        try FileManager.default.removeItem(atPath: path)
+        // This also makes the removal durable.
+        try keep(members: [])
     }
 }
 
@@ -154,21 +194,5 @@ extension SecretKey {
     /// Throws: `KeyRingFault.length`, with 0 for invalid base64.
     init(base64 text: String) throws(KeyRingFault) {
         try self.init(Base64.decode(text) ?? [])
-    }
-}
-
-/// Reads hexadecimal text.
-enum Hexadecimal {
-    static func bytes(_ text: String) -> [UInt8]? {
-        let digits = Array(text)
-        guard digits.count.isMultiple(of: 2) else { return nil }
-        var bytes: [UInt8] = []
-        for place in stride(from: 0, to: digits.count, by: 2) {
-            guard let byte = UInt8(String(digits[place...place + 1]), radix: 16) else {
-                return nil
-            }
-            bytes.append(byte)
-        }
-        return bytes
     }
 }

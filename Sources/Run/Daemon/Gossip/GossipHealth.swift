@@ -4,6 +4,9 @@ package import Gossip
 
 /// Whether other members answer, and the likely cause if they do not.
 package struct GossipHealth: Sendable {
+    /// A node tries a seed again after 75 s at most.
+    private static let otherKeysMilliseconds: UInt64 = 80_000
+    private static let otherKeysMax = 64
     /// The address announced to other nodes.
     package private(set) var endpoint: SocketEndpoint
     private let isOfSwarm: Bool
@@ -14,6 +17,8 @@ package struct GossipHealth: Sendable {
     private var silent: [SeedAddress: Bool] = [:]
     /// Names of members that announce the same address as this node.
     private var mirrors: [NodeName: String] = [:]
+    /// When the nodes at these addresses last had other keys.
+    private(set) var otherKeys: [IPAddress: Moment] = [:]
 
     /// `isOfSwarm`: whether the swarm decides about the address, instead of the configuration.
     package init(endpoint: SocketEndpoint, isOfSwarm: Bool = false) {
@@ -37,6 +42,7 @@ package struct GossipHealth: Sendable {
         switch event {
         case .joined(let node):
             present.insert(node)
+            if let address { otherKeys[address.address] = nil }
             mirrors[node] = address == endpoint && !isEarlierRun ? name : nil
         case .died(let node):
             present.remove(node)
@@ -51,6 +57,35 @@ package struct GossipHealth: Sendable {
         case .reconnected: isIsolated = false
         default: break
         }
+    }
+
+    /// Records a stream that this node's keys cannot read; returns whether that is news.
+    ///
+    /// `isCalled`: this node has opened it.
+    mutating func noteOtherKeys(at address: IPAddress, isCalled: Bool, _ now: Moment) -> Bool {
+        otherKeys = otherKeys.filter { now.milliseconds(since: $1) < Self.otherKeysMilliseconds }
+        let old = otherKeys[address]
+        guard old != nil || isCalled || otherKeys.count < Self.otherKeysMax else { return false }
+        otherKeys[address] = now
+        return old == nil
+    }
+
+    /// Begins again after a change of the keys.
+    mutating func forgetStrangers() { otherKeys = [:] }
+
+    /// The problem with nodes that have other keys; a swarm's managers hand out the right ones by themselves.
+    func strangers(at now: Moment) -> [Complaint] {
+        let recent = otherKeys.filter { now.milliseconds(since: $1) < Self.otherKeysMilliseconds }
+        if recent.isEmpty || isOfSwarm { return [] }
+        let list = recent.keys.sorted().prefix(3).map { "\($0)" }.joined(separator: ", ")
+        return [
+            Complaint(
+                "gossip: \(list) most likely \(recent.count == 1 ? "has" : "have") another key than this node, so they share no names",
+                fix:
+                    "compare 'waggle keys ls'; on the node with the wrong key, run 'waggle leave', "
+                    + "and the command that 'waggle join-token' prints on the other"
+            )
+        ]
     }
 
     /// A problem if no other member answers although some are expected; otherwise nil.

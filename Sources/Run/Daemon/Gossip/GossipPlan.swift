@@ -17,33 +17,22 @@ struct GossipPlan {
     private static let epoch: Int64 = 1_577_836_800
 
     var settings: GossipSettings
-    let join: [SeedAddress]
+    let gossip: GossipRun
     /// Whether the members replicate endpoints in NetworkDB tables.
     let hasTables: Bool
-    let isOfSwarm: Bool
-    /// Whether the node was in this swarm before the daemon's start.
-    private(set) var isReturning = false
-    /// Where the members were before the daemon's start; they may be gone.
-    var earlierMembers: [SeedAddress] = []
-    /// One sentence each.
-    var warnings: [Complaint] = []
+
     private(set) var passing = StartProblems()
     private var wasJustHere = false
 
-    /// `keys`: a swarm's; nil for the configured ones.
-    ///
-    /// Throws: `StartupError`.
-    init(
-        _ configuration: Configuration,
-        _ gossip: Configuration.Gossip,
-        keys: KeyRing? = nil
-    ) throws(StartupError) {
+    init(_ gossip: GossipRun, _ configuration: Configuration) throws(StartupError) {
+        self.gossip = gossip
+        let delegate = gossip.isOfSwarm ? .networkdb : configuration.gossip?.delegate ?? .networkdb
         let files = GossipFiles(directory: configuration.stateDirectory)
         let seconds = max(1, Clock.unixTime().seconds - Self.epoch)
         var name = configuration.nodeName
         // As in Docker, a node gets a new name at each start, so it is never confused with its
         // previous run.
-        if gossip.delegate == .networkdb { name += "-" + KernelRandom.bytes(6).hexadecimal() }
+        if delegate == .networkdb { name += "-" + KernelRandom.bytes(6).hexadecimal() }
         guard name.utf8.count <= NodeName.bytesMax else {
             let limit = NodeName.bytesMax - (name.utf8.count - configuration.nodeName.utf8.count)
             throw StartupError(
@@ -70,14 +59,13 @@ struct GossipPlan {
             bind: gossip.bind,
             incarnation: Incarnation(incarnation)
         )
-        settings.rules = gossip.profile.rules
+        settings.rules = (configuration.gossip?.profile ?? .lan).rules
         settings.limits.descriptorMax =
             DescriptorShares(limit: Host.descriptorsMax).clientMax
-        join = gossip.join
-        isOfSwarm = keys != nil
-        hasTables = gossip.delegate == .networkdb
+
+        hasTables = delegate == .networkdb
         do {
-            switch gossip.delegate {
+            switch delegate {
             case .networkdb:
                 let times = files.times()
                 passing.lacksTimes = times == nil
@@ -95,55 +83,8 @@ struct GossipPlan {
         } catch {
             throw Self.unusable(configuration.stateDirectory, error)
         }
-        settings.advertised = try advertised(gossip)
-        settings.keys = if let keys { keys } else { try self.keys(gossip, files) }
-        if settings.keys.isEmpty, settings.advertised?.address.isPublic == true {
-            warnings.append(
-                Complaint(
-                    "gossip: \(settings.advertised.map { "\($0)" } ?? "") is a public address and the gossip cluster has no key",
-                    fix: "add gossip.keys"
-                )
-            )
-        }
-    }
-
-    /// The gossip of a swarm.
-    ///
-    /// It is bound to the advertised address, or to all if that is not this machine's, as behind
-    /// NAT.
-    init(
-        _ configuration: Configuration,
-        _ swarm: SwarmGossip,
-        isReturning: Bool
-    ) throws(StartupError) {
-        let own = SocketEndpoint(address: swarm.address, port: swarm.port)
-        let addresses = (try? NetworkInterfaces.addresses()) ?? []
-        let isHere = own.address.isLoopback || addresses.contains { $0.address == own.address }
-        let everywhere: IPAddress =
-            own.address.isV6 ? .v6(IPv6Address(high: 0, low: 0)) : .v4(IPv4Address(0, 0, 0, 0))
-        let gossip = Configuration.Gossip(
-            bind: isHere ? own : SocketEndpoint(address: everywhere, port: swarm.port),
-            isExplicit: true,
-            advertise: own,
-            join: swarm.endpoints,
-            profile: configuration.gossip?.profile ?? .lan,
-            delegate: .networkdb,
-            keys: []
-        )
-        try self.init(configuration, gossip, keys: try swarm.keyRing())
-        self.isReturning = isReturning
-        if isReturning {
-            earlierMembers = GossipFiles(directory: configuration.stateDirectory).members()
-                .map { .address($0) }.filter { !join.contains($0) }
-        }
-        if let own = configuration.gossip, !own.join.isEmpty || !own.keys.isEmpty {
-            warnings.append(
-                Complaint(
-                    "gossip.join and gossip.keys are not used while this node is in a swarm",
-                    fix: "remove them"
-                )
-            )
-        }
+        settings.advertised = try advertised()
+        settings.keys = KeyRing(gossip.keys)
     }
 
     /// For the engine that reads the tables; nil without tables.
@@ -152,19 +93,11 @@ struct GossipPlan {
         var run = TableSync.Run(
             own: settings.name,
             meta: settings.meta,
-            isOfSwarm: isOfSwarm,
-            expectsOthers: isReturning && !(join + earlierMembers).isEmpty
+            isOfSwarm: gossip.isOfSwarm,
+            expectsOthers: gossip.isReturning && !(gossip.seeds + gossip.earlierMembers).isEmpty
         )
-        run.wasJustHere = wasJustHere && isReturning
+        run.wasJustHere = wasJustHere && gossip.isReturning
         return run
-    }
-
-    /// Why gossip cannot run with the keys that commands have stored.
-    static func unreadableKeys(_ files: GossipFiles, _ error: any Error) -> Complaint {
-        Complaint(
-            "gossip is off: \(files.keysPath): \(error)",
-            fix: "restore it, or move it away to use gossip.keys; then restart the daemon"
-        )
     }
 
     private static func unusable(_ directory: String, _ error: any Error) -> StartupError {
@@ -175,9 +108,7 @@ struct GossipPlan {
     }
 
     /// The address to announce; nil for the bound address.
-    private mutating func advertised(
-        _ gossip: Configuration.Gossip
-    ) throws(StartupError) -> SocketEndpoint? {
+    private mutating func advertised() throws(StartupError) -> SocketEndpoint? {
         if let advertise = gossip.advertise { return advertise }
         guard gossip.bind.address.isUnspecified else { return nil }
         guard gossip.bind.port > 0 else {
@@ -192,41 +123,8 @@ struct GossipPlan {
         let loopback: IPAddress =
             isV6 ? .v6(IPv6Address(high: 0, low: 1)) : .v4(IPv4Address(127, 0, 0, 1))
         // If no address is found yet, the first member reports it.
-        let address = OwnAddress.find(isV4Only: !isV6, seeds: gossip.join) ?? loopback
+        let address = OwnAddress.find(isV4Only: !isV6, seeds: gossip.seeds) ?? loopback
         return SocketEndpoint(address: address, port: gossip.bind.port)
-    }
-
-    private mutating func keys(
-        _ gossip: Configuration.Gossip,
-        _ files: GossipFiles
-    ) throws(StartupError) -> KeyRing {
-        let configured: KeyRing
-        do throws(KeyRingFault) {
-            var keyring = KeyRing()
-            for key in gossip.keys { try keyring.add(try SecretKey(key.bytes)) }
-            configured = keyring
-        } catch {
-            throw StartupError(
-                "gossip.keys: \(error); specify at most \(KeyRing.keysMax) keys, without duplicates",
-                isConfiguration: true
-            )
-        }
-        let kept: KeyRing?
-        do {
-            kept = try files.keys()
-        } catch {
-            throw StartupError("\(Self.unreadableKeys(files, error))")
-        }
-        guard let kept else { return configured }
-        if !configured.isEmpty, configured != kept {
-            warnings.append(
-                Complaint(
-                    "gossip.keys is not used: commands changed the keys since, and \(files.keysPath) wins",
-                    fix: "move it away to use gossip.keys"
-                )
-            )
-        }
-        return kept
     }
 }
 
@@ -240,15 +138,16 @@ extension Configuration.Gossip.Profile {
     }
 }
 
-extension IPAddress {
-    /// Whether the address is publicly routable (RFC 6890).
-    fileprivate var isPublic: Bool {
-        !Self.privateBlocks.contains { $0.contains(self) }
-    }
+extension KeyRing {
+    /// The keys with which such a run encrypts.
+    init(_ keys: GossipRun.Keys) { self = keys == .closed ? KeyRing(.random()) : keys.ring }
+}
 
-    private static let privateBlocks = [
-        "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "169.254.0.0/16",
-        "127.0.0.0/8", "192.0.2.0/24", "198.51.100.0/24", "203.0.113.0/24", "198.18.0.0/15",
-        "fc00::/7", "fe80::/10", "::1/128", "2001:db8::/32",
-    ].compactMap { CIDR($0) }
+extension SecretKey {
+    static func random() -> SecretKey {
+        guard let key = try? SecretKey(KernelRandom.bytes(32)) else {
+            preconditionFailure("32 bytes are a key")
+        }
+        return key
+    }
 }

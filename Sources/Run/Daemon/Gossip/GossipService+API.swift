@@ -13,42 +13,19 @@ extension GossipService {
             return try await carryOut(route, index: index)
         } catch let error as GossipNodeError {
             return Self.response(error)
-        } catch let error as SystemError {
-            let advice = "free space there and try again; nothing was changed"
-            return .failure(503, "state directory: \(error); \(advice)")
         } catch {
             return .failure(503, "\(error); see the daemon's log")
         }
     }
 
     private func carryOut(_ route: GossipRoute, index: UInt64) async throws -> APIResponse {
-        if isOfSwarm, let refusal = route.refusalInSwarm { return refusal }
         switch route {
         case .members(let isAll, _):
             let runs = try await members().map { listing($0) }.sorted(by: Self.precedes)
             let listings = isAll ? runs : MemberRuns.latest(of: runs)
             return .json(.array(listings.map { $0.json }), index: index)
         case .forget(let name): return try await forget(name)
-        case .join, .leave: preconditionFailure("GossipControl answers these")
-        case .keys:
-            let keys = try await GossipNode.answer { self.node.keys(nil, $0) }
-            return .json(.array(keys.map { KeyListing($0).json }), index: index)
-        case .addKey(let text):
-            guard let key = try? SecretKey(base64: text) else {
-                return .failure(
-                    400,
-                    "key: found a string of \(text.count) characters; expected base64 of 16, 24 or "
-                        + "32 bytes"
-                )
-            }
-            let added = try await keys.add(key)
-            return .json(added.json, status: 201, index: index)
-        case .useKey(let fingerprint):
-            try await keys.use(fingerprint)
-            return .done
-        case .removeKey(let fingerprint):
-            try await keys.remove(fingerprint)
-            return .done
+        default: preconditionFailure("GossipControl answers the others")
         }
     }
 
@@ -58,16 +35,7 @@ extension GossipService {
         case .stopped: .failure(503, "the daemon is stopping; try again when it is back")
         case .unknownMember(let name):
             .failure(404, "no member \(name); see 'waggle members'")
-        case .keys(.primary):
-            .failure(
-                409,
-                "this is the primary key; use another one first: waggle keys use FINGERPRINT"
-            )
-        case .keys(.duplicate): .failure(409, "this key is already installed")
-        case .keys(.unknown): .failure(404, "no such key; see 'waggle keys ls'")
-        case .keys(.full(let limit)):
-            .failure(409, "there are \(limit) keys; remove one that no node uses")
-        case .keys(.length): .failure(400, "key: expected base64 of 16, 24 or 32 bytes")
+        case .keys(let fault): .failure(409, "\(fault.complaint)")
         }
     }
 
@@ -89,14 +57,20 @@ extension GossipService {
         let named = members.filter { "\($0.name)" == text || listing($0).name == text }
         // If several runs share a name, remove only the dead ones.
         let gone = named.filter { $0.state == .dead || $0.state == .left }
-        if named.isEmpty { return .failure(404, "no member \(text); see 'waggle members'") }
-        if gone.isEmpty {
+        if !named.isEmpty, gone.isEmpty {
             return .failure(
                 409,
                 "\(text) is alive; only a member that is dead or has left can be forgotten"
             )
         }
         for member in gone { try await GossipNode.answer { self.node.forget(member.name, $0) } }
+        guard text.utf8.count <= NodeName.bytesMax else {
+            return .failure(404, "no member \(text); see 'waggle members'")
+        }
+        // The list drops a dead member after half a minute, but the nodes go on looking for it.
+        do { try await GossipNode.answer { self.node.forget(NodeName(text), $0) } } catch {
+            if gone.isEmpty { throw error }
+        }
         return .done
     }
 
@@ -130,18 +104,5 @@ extension GossipService {
         listing.versions = member.versions.bytes.bytes.map { Int($0) }
         listing.roundTripMicroseconds = member.roundTrip.map { Int(clamping: $0) }
         return listing
-    }
-}
-
-extension GossipRoute {
-    /// Why a member of a swarm refuses the request; nil if it does not.
-    var refusalInSwarm: APIResponse? {
-        switch self {
-        case .leave:
-            .failure(409, "this node is in a swarm; leave that with 'docker swarm leave'")
-        case .addKey, .useKey, .removeKey:
-            .failure(409, "this node is in a swarm, whose managers rotate the keys")
-        case .members, .forget, .join, .keys: nil
-        }
     }
 }

@@ -23,7 +23,6 @@ final class GossipService: Sendable {
     static let farewellSeconds: Int64 = 6
 
     let node: GossipNode
-    let keys: KeyringStore
     /// The name of this run of the node.
     let own: NodeName
     /// Whether it is the gossip of a swarm, which decides about members and keys.
@@ -37,7 +36,7 @@ final class GossipService: Sendable {
     private let overdue = Overdue()
     private let clocks: TableClocks?
     private let logger: Logger
-    private let warnings: [Complaint]
+
     /// This node's id, the same in all its runs; nil in a serf cluster.
     private let ownID: [UInt8]?
     private let joins = PendingJoins()
@@ -87,41 +86,37 @@ final class GossipService: Sendable {
     /// that was accepted.
     init(
         _ plan: GossipPlan,
-        stateDirectory: String,
+        files: GossipFiles,
         logger: Logger,
         onEvents: @escaping @Sendable () -> Bool
     ) throws {
-        let tableSync = KeyRequests()
-        var settings = plan.settings
-        settings.onKeyQuestion = { tableSync.ask($0, $1) }
-        node = try GossipNode(settings) { [overdue] in
+        node = try GossipNode(plan.settings) { [overdue] in
             if !onEvents() { overdue.flag.store(true, ordering: .relaxed) }
         }
-        let files = GossipFiles(directory: stateDirectory)
-        keys = KeyringStore(plan.settings.keys, files: files, node: node)
+
         own = plan.settings.name
         meta = Mutex(plan.settings.meta)
-        isOfSwarm = plan.isOfSwarm
+        isOfSwarm = plan.gossip.isOfSwarm
         run = plan.run
-        earlierMembers = plan.earlierMembers
+        earlierMembers = plan.gossip.earlierMembers
         clocks =
             plan.hasTables
-            ? TableClocks(files, node, hasSeeds: plan.isOfSwarm || !plan.join.isEmpty, logger) : nil
-        tableSync.open(keys)
+            ? TableClocks(files, node, logger) : nil
+
         let told = plan.settings.advertised ?? node.endpoint
         let port = told.port == 0 ? node.endpoint.port : told.port
         let endpoint = SocketEndpoint(address: told.address, port: port)
         state = Mutex(
             State(
-                health: GossipHealth(endpoint: endpoint, isOfSwarm: plan.isOfSwarm),
+                health: GossipHealth(endpoint: endpoint, isOfSwarm: plan.gossip.isOfSwarm),
                 passing: plan.passing,
                 files: files
             )
         )
         self.logger = logger
-        warnings = plan.warnings
+
         ownID = NodeMeta(plan.settings.meta.span)?.id
-        node.join(plan.join + plan.earlierMembers)
+        node.join(plan.gossip.seeds + plan.gossip.earlierMembers)
     }
 
     /// Begins to save the tables' clocks and the addresses of some members.
@@ -233,6 +228,16 @@ final class GossipService: Sendable {
                 "ignored a peer with an incompatible protocol version",
                 metadata: ["address": "\(peer.map { "\($0)" } ?? "-")"]
             )
+        case .otherKeys(let peer, let isCalled):
+            guard
+                state.withLock({
+                    $0.health.noteOtherKeys(at: peer.address, isCalled: isCalled, event.moment)
+                })
+            else { return }
+            logger.warning(
+                "gossip: a node most likely has another key than this one",
+                metadata: ["address": "\(peer.address)"]
+            )
         case .datagramsLost(let node):
             let isNews = state.withLock {
                 $0.withoutDatagrams.updateValue(event.moment, forKey: node) == nil
@@ -333,7 +338,7 @@ final class GossipService: Sendable {
             state.passing.review(state.files)
             return state.passing.complaints
         }
-        var all = warnings + passing
+        var all = passing + health.strangers(at: Clock.now())
         all += conflicts.map { "gossip: two nodes claim the name \($0)" }
         all += claims.map {
             Complaint("gossip: two machines have the name \($0)", fix: "rename one of them")
@@ -349,16 +354,15 @@ final class GossipService: Sendable {
         return all.map { Problem(.gossip, $0) } + [silence].compactMap(\.self)
     }
 
-    /// Changes the keys of a swarm, which are stored nowhere.
-    func change(_ changes: [KeyChange]) async throws(GossipNodeError) {
-        for change in changes {
-            do throws(GossipNodeError) {
-                _ = try await GossipNode.answer { self.node.keys(change, $0) }
-            } catch {
-                // An earlier call may have made this change and failed at a later one.
-                if error != .keys(.duplicate), error != .keys(.unknown) { throw error }
-            }
-        }
+    /// Changes the keys from the next message on.
+    func use(_ keys: GossipRun.Keys) async throws(GossipNodeError) {
+        _ = try await GossipNode.answer { self.node.keys(.replace(KeyRing(keys)), $0) }
+        state.withLock { $0.health.forgetStrangers() }
+    }
+
+    /// Whether a stream from or to that address could not be read with this node's keys.
+    func hasOtherKeys(_ address: IPAddress, since start: Moment) -> Bool {
+        state.withLock { $0.health.otherKeys[address] ?? .zero } >= start
     }
 
     // MARK: Joining

@@ -1,3 +1,4 @@
+import Node
 import Configuration
 import NameServer
 import SwarmCore
@@ -9,19 +10,19 @@ import Names
 
 /// The gossip plane, as the control thread knows it.
 struct GossipState: ~Copyable {
-    var plane = StatusReport.Plane.off
+    var status = GossipLifecycle.Status()
     /// Nil without gossip.
     var service: GossipService?
-    /// One sentence each.
+    /// Those of the service at its last event.
     var problems: [Problem] = []
-    /// Set while gossip runs at an address that the machine has lost.
-    var lostAddress: Problem?
     var tables = TableSync(codec: .wire)
     var readers = Readers()
     /// Whether queries may still be waiting for the tables after the daemon's start.
     private var holdsQueries = false
     /// Table changes since free memory was last given back, and when to do that next.
     var burst: (changes: Int, endsAt: Moment?) = (0, nil)
+
+    var plane: StatusReport.Plane { service != nil ? .serving : status.hasFailed ? .failed : .off }
 
     /// Lets queries wait until remembered members have sent their names; a client would believe a denial.
     ///
@@ -43,7 +44,7 @@ struct GossipState: ~Copyable {
 
     /// Ends that once all tables have arrived.
     mutating func releaseQueries(of server: NameServer) {
-        guard holdsQueries, tables.hasCaughtUp else { return }
+        guard holdsQueries, tables.hasCaughtUp || status.isLockedOut else { return }
         holdsQueries = false
         server.hold(until: nil)
     }

@@ -35,7 +35,7 @@ extension TableTimes {
     }
 }
 
-/// Saves the tables' clocks, and in a cluster that this node returns to where some of the members are.
+/// Saves the tables' clocks, and where some of the members are.
 actor TableClocks {
     /// The maximum number of addresses, by which the next start finds the others again.
     private static let membersMax = 8
@@ -46,14 +46,13 @@ actor TableClocks {
     private let node: GossipNode
     private let logger: Logger
     private var kept: TableTimes?
-    /// Whether a swarm or the configuration names other nodes.
-    private let hasSeeds: Bool
+
     private var aliveCount = 1
     private var turns = 0
 
-    init(_ files: GossipFiles, _ node: GossipNode, hasSeeds: Bool, _ logger: Logger) {
+    init(_ files: GossipFiles, _ node: GossipNode, _ logger: Logger) {
         self.files = files
-        self.hasSeeds = hasSeeds
+
         self.node = node
         self.logger = logger
     }
@@ -65,7 +64,7 @@ actor TableClocks {
         guard let counts = try? await GossipNode.answer({ self.node.counts($0) }),
             let tables = counts.tables
         else { return }
-        if hasSeeds || files.hasJoined { await keepMembers(alive: counts.alive) }
+        await keepMembers(alive: counts.alive)
         let times = TableTimes(tables, isFinal: isFinal)
         if times == kept || kept?.isFinal == true { return }
         do throws(SystemError) {

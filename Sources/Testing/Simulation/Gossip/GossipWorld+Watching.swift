@@ -27,7 +27,8 @@ extension GossipWorld {
         case .stalled: seen.stalls += 1
         case .isolated: seen.isolations += 1
         case .datagramsLost: seen.reportedAsBlocked += 1
-        case .conflict, .incompatible, .joinFailed, .joinSucceeded, .joinRefused, .reconnected,
+        case .conflict, .incompatible, .otherKeys, .joinFailed, .joinSucceeded, .joinRefused,
+            .reconnected,
             .restarting:
             break
         }

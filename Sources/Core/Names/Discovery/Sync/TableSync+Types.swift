@@ -23,7 +23,7 @@ extension TableSync {
         let own: NodeName
         let meta: [UInt8]
         let isOfSwarm: Bool
-        let expectsOthers: Bool
+        var expectsOthers: Bool
         /// Whether the run before it was alive so recently that managers cannot have replaced its tasks.
         package var wasJustHere = false
 
@@ -40,6 +40,8 @@ extension TableSync {
     package enum Input: Sendable {
         case began(Run)
         case ended
+        /// Whether the node lacks the key to its cluster, and so the other nodes' names.
+        case lockedOut(Bool)
         /// Something else has changed the registry.
         case applied(Effect)
         case swarm(SwarmTables)
@@ -100,6 +102,8 @@ extension TableSync {
         /// When to ask for a new id; nil unless another machine has this node's.
         var nextIdentity: Moment?
         var lostNames = LostNames()
+        /// Whether the node lacks the key to its cluster.
+        var isLockedOut = false
     }
 
     /// The peers and backends as they were last reported.

@@ -86,6 +86,13 @@ package struct TableSync: ~Copyable {
         switch input {
         case .began(let new): begin(new, registry, at: now)
         case .ended: end(&registry, at: now)
+        case .lockedOut(let isLockedOut):
+            // With its key, the node needs a moment to find the others.
+            if faults.isLockedOut, !isLockedOut {
+                run?.expectsOthers = true
+                shown.patientUntil = now.advanced(milliseconds: rules.patience)
+            }
+            faults.isLockedOut = isLockedOut
         case .applied(let effect): follow(effect, registry)
         case .swarm(let new):
             turn.hasOwnPeers = !shown.holds.isEmpty && new.peers != swarm.peers
@@ -154,7 +161,8 @@ package struct TableSync: ~Copyable {
 
     /// Whether gossip has other members, may still find them, or fails to reach nodes that a leader calls ready.
     private var hasLiveMembers: Bool {
-        members.hasCompany || run?.expectsOthers == true && shown.patientUntil != nil
+        members.hasCompany || faults.isLockedOut
+            || run?.expectsOthers == true && shown.patientUntil != nil
             || !swarm.isIsolated && swarm.trustedNodes.contains { $0 != swarm.tunnel }
     }
 
@@ -213,6 +221,7 @@ package struct TableSync: ~Copyable {
             turn.inputs.append(.syncWhereAlone)
         }
         for news in all {
+            if case .left(let node) = news.event { faults.lostNames.forget("\(node)") }
             followHolds(after: news.event, at: now)
             members.noteLeader(news)
         }

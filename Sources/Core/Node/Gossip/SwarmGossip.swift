@@ -1,3 +1,4 @@
+import Gossip
 package import Base
 package import SwarmCore
 
@@ -44,5 +45,33 @@ package struct SwarmGossip: Hashable, Sendable {
             networks[name] = "\(network.id)"
             if network.spec.isIngress { followed.insert(name) }
         }
+    }
+}
+
+extension SwarmGossip {
+    var endpoint: SocketEndpoint { SocketEndpoint(address: address, port: port) }
+
+    /// The seeds without this node.
+    var endpoints: [SeedAddress] {
+        seeds.filter { $0 != address }.map { .address(SocketEndpoint(address: $0, port: port)) }
+    }
+
+    /// The keys as managers want them to be used.
+    func keyRing() throws(GossipLifecycle.Fault) -> KeyRing {
+        do throws(KeyRingFault) {
+            var ring = KeyRing()
+            for key in keys.ofGossip { try ring.add(try SecretKey(key.key)) }
+            if !ring.isEmpty { return ring }
+        } catch {
+            throw .unavailable(
+                Complaint(
+                    "gossip of the swarm: its keys are damaged: \(error)",
+                    fix: "start a manager"
+                )
+            )
+        }
+        throw .unavailable(
+            Complaint("gossip of the swarm: no key is known yet", fix: "wait for a manager")
+        )
     }
 }
