@@ -19,7 +19,7 @@ RUN swift build --build-system native -c release --static-swift-stdlib --product
 FROM ${RUNTIME}
 # ip and nft connect containers and make the port redirect in their namespaces.
 RUN apt-get update \
-    && apt-get install -y --no-install-recommends libldns3 libssl3 libstdc++6 iproute2 iptables nftables tzdata wireguard-tools \
+    && apt-get install -y --no-install-recommends libldns3 libssl3 libstdc++6 iproute2 iptables nftables tzdata wireguard-go wireguard-tools \
     && rm -rf /var/lib/apt/lists/*
 COPY --from=build /out/ /
 COPY LICENSE /usr/share/doc/waggle/LICENSE

@@ -14,6 +14,8 @@ struct WaitingTests {
         "SwarmEvents": (1, "the end that the client has asked for"),
         "ManagerProbes": (1, "the rate of probes"),
         "PathMonitor": (1, "the rate of probes"),
+        "JoinCheck": (1, "several parts have to be ready, within seconds"),
+        "MemberNetworks": (1, "iptables-legacy tells of no change"),
         "PeerProbes": (1, "the time for other nodes' probes to arrive"),
         "EngineLink": (2, "an engine does not announce its start"),
         "GossipControl": (1, "the pause that `GossipLifecycle` has chosen"),

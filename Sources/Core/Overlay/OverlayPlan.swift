@@ -51,7 +51,14 @@ package struct OverlayPlan: Sendable {
         let firewall = tables.gateway.flatMap {
             view.forwardFilterProblem ?? view.forwardFilter?.problem(of: $0)
         }
-        let hasNoKey = tables.encryption == nil && layout.networks.contains(where: \.isEncrypted)
+        // Without a key a network has no tunnels, which a single node does not miss.
+        let hasNoKey =
+            tables.encryption == nil
+            && layout.networks.contains { network in
+                network.isEncrypted
+                    && tables.peers[network.id]?.contains { $0.node != tables.tunnel?.address }
+                        == true
+            }
         problems =
             layout.problems + [firewall].compactMap { $0 }.map { OverlayProblem(.firewall, $0) }
             + (hasNoKey ? [OverlayProblem(.encryption, "install wireguard-tools")] : [])

@@ -23,6 +23,14 @@ package struct TunnelEnd: Hashable, Sendable {
 
     /// The UDP port of encrypted networks.
     package var wireGuardPort: UInt16 { port &- 1 }
+
+    /// Why WireGuard's interface cannot have the 1280 bytes that IPv6 needs.
+    package var obstacleToEncryption: Complaint? {
+        let least = 1280 + Encryption.overhead + address.longerHeader
+        guard address.isV6, let mtu, mtu < least else { return nil }
+        return
+            "raise the MTU of the interface with \(address) from \(mtu) to at least \(least), or use IPv4"
+    }
 }
 
 /// An interface of a container on another node.

@@ -199,6 +199,8 @@ extension Configuration {
         package var gatewaySubnet: CIDR?
         /// Whether containers have a way out by IPv6.
         package var outboundIPv6 = false
+        /// Whether the networks that are created on this manager are encrypted by default.
+        package var isEncrypted = true
         /// Whether the user has set `publish`.
         var isPublishChosen = false
 

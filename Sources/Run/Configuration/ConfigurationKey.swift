@@ -61,6 +61,7 @@ struct ConfigurationKey {
         ConfigurationKey("overlay.publish", .list),
         ConfigurationKey("overlay.limitForwarding", .truth),
         ConfigurationKey("overlay.outboundIPv6", .truth),
+        ConfigurationKey("overlay.encrypted", .truth),
         ConfigurationKey("overlay.gatewaySubnet", .text),
         ConfigurationKey("metrics.listen", .textOrNull),
         ConfigurationKey("metrics.nameSample", .number),

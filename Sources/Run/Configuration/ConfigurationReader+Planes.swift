@@ -97,6 +97,7 @@ extension ConfigurationReader {
         let balances = try reader.bool("balance") ?? false
         let limitsForwarding = try reader.bool("limitForwarding") ?? true
         let outboundIPv6 = try reader.bool("outboundIPv6") ?? false
+        let isEncrypted = try reader.bool("encrypted") ?? true
         let isGiven = reader.value("publish") != nil
         let wanted = "subnets such as 10.9.0.0/16, or 0.0.0.0/0 and ::/0 for all addresses"
         let publish = try reader.list("publish", as: wanted) { CIDR($0) }
@@ -112,6 +113,7 @@ extension ConfigurationReader {
             limitsForwarding: limitsForwarding,
             gatewaySubnet: gateway,
             outboundIPv6: outboundIPv6,
+            isEncrypted: isEncrypted,
             isPublishChosen: isGiven
         )
     }

@@ -155,6 +155,8 @@ struct NodeSteps: Sendable {
         choices.subnetBits = new.subnetBits
         choices.vxlanPort = new.vxlanPort
         choices.root = new.root
+        // An imported swarm, which brings its root, gets the ingress network that it had.
+        choices.isEncrypted = new.root == nil && machine.encryptsByDefault
         let (pools, gateway) =
             new.addressPools.isEmpty
             ? try await machine.chooseSubnets(bits: new.subnetBits) : (new.addressPools, nil)
@@ -185,6 +187,7 @@ struct NodeSteps: Sendable {
             token: request.token,
             availability: request.availability,
             family: family,
+            encryptionProblem: await machine.encryptionProblem()?.description ?? "",
             within: Self.joinTimeout
         )
         let own = IPAddress(joined.address).map {

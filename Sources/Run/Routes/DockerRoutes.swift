@@ -97,7 +97,11 @@ package struct DockerRoutes: Sendable {
                 reply
             )
             return whole(pin.completing(reply))
-        case .order(let order): return whole(await swarm.execute(order))
+        case .order(let order):
+            let reply = await swarm.execute(order)
+            guard case .join = order, reply.status == 200 else { return whole(reply) }
+            do { try await JoinCheck(swarm: swarm).run() } catch { return whole(.failure(error)) }
+            return whole(reply)
         case .logs(let request):
             guard let manager else {
                 return whole(.failure(DockerFault(503, "this node is not a swarm manager")))
@@ -223,6 +227,12 @@ extension NodeRuntime {
         if request.method == "POST" { node.socketDirectories = settings.tasks.socket.directories }
         if request.route == .createNetwork, node.membership == .manager {
             node.routes = await routes()
+            node.encryption.isDefault = machine.encryptsByDefault
+            if request.beginsEncryption(in: state, byDefault: machine.encryptsByDefault) {
+                node.encryption.closedPort = await SwarmDoctor(swarm: self).closedWireGuardPort(
+                    in: state
+                )
+            }
         }
         if request.route == .info {
             node.problems = await problems().filter { !$0.kind.stopsTasks }.map(\.text)

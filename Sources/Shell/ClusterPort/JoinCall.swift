@@ -35,6 +35,7 @@ package enum JoinCall {
         token: String,
         availability: NodeSpec.Availability = .active,
         family: String? = nil,
+        encryptionProblem: String = "",
         within limit: Duration
     ) async throws -> JoinedNode {
         guard let digest = JoinToken(token) else { throw JoinFault.token }
@@ -44,6 +45,7 @@ package enum JoinCall {
         request.request = try CertificateRequest(for: key).pem()
         request.token = token
         request.availability = availability
+        request.encryptionProblem = encryptionProblem
         return try await ask(managers, within: limit) { [request] call throws(JoinFault) in
             var request = request
             request.family = family ?? call.endpoint.address.family

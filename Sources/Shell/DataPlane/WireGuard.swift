@@ -1,16 +1,17 @@
-import Base
+package import Base
 import FoundationEssentials
 import LinuxSystem
 package import Overlay
 
 /// WireGuard by `wg`, with the kernel's module or else with `wireguard-go`.
-enum WireGuard {
+package enum WireGuard {
     /// Why the node cannot encrypt, with what to do; nil if it can.
-    static func problem() -> Complaint? {
+    package static func problem() -> Complaint? {
         if let problem = problem(running: "wg --version", "install wireguard-tools") {
             return problem
         }
-        let noModule: Complaint = "the kernel has no module wireguard; install wireguard-go"
+        let noModule: Complaint =
+            "load the kernel's module wireguard, or install the slower wireguard-go"
         let probe: Complaint?
         do {
             // AppArmor may take all capabilities from the children of the program `unshare`.
@@ -32,7 +33,7 @@ enum WireGuard {
         // An interrupted attempt may have left it here. The program exits when its interface is gone.
         _ = succeeds("ip link delete dev \(name)")
         // One that has just lost its interface may still have the socket by which `wg` reaches it.
-        try? FileManager.default.removeItem(atPath: "/var/run/wireguard/\(name).sock")
+        try? FileManager.default.removeItem(atPath: socket(of: name))
         // The program goes on starting in the background, and fails if its interface moves
         // meanwhile. It answers `wg` once it is ready.
         for line in [
@@ -44,6 +45,9 @@ enum WireGuard {
         }
         return nil
     }
+
+    /// Where `wireguard-go` takes orders.
+    static func socket(of name: String) -> String { "/var/run/wireguard/\(name).sock" }
 
     /// The keepalive lets a node that has lost its sessions start new ones at once.
     static func configuring(_ encryption: Encryption, at end: TunnelEnd) -> HelperProgram {
@@ -82,6 +86,13 @@ enum WireGuard {
 }
 
 extension DataPlane {
+    /// Whether `wireguard-go` carries the encrypted networks, since the kernel has no module.
+    package var usesWireGuardGo: Bool {
+        tables.encryption.map {
+            FileManager.default.fileExists(atPath: WireGuard.socket(of: $0.device))
+        } ?? false
+    }
+
     /// Checks that the node can encrypt, and returns its keys: the stored ones, or new ones.
     ///
     /// Throws: why it cannot, with what to do.

@@ -18,6 +18,8 @@ package struct Founding: Sendable {
         package var address: String
         /// Nil for a new one.
         package var root: RootCA?
+        /// Whether the ingress network is encrypted.
+        package var isEncrypted = false
 
         package init(address: String) { self.address = address }
     }
@@ -91,6 +93,7 @@ package struct Founding: Sendable {
         var ingress = NetworkSpec(name: "ingress")
         ingress.driver = Driver(name: "overlay")
         ingress.isIngress = true
+        ingress.settleEncryption(byDefault: choices.isEncrypted)
         commands = [
             .createCluster(new),
             .createNode(node, spec, issued, .manager),

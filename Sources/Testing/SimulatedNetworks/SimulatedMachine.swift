@@ -39,6 +39,8 @@ package struct SimulatedMachine: Machine {
     package func perform(_ job: NetworkUpkeep.Job) -> [OverlayProblem]? { nil }
     package func describe(_ description: inout NodeDescription) {}
 
+    package var encryptsByDefault: Bool { false }
+    package func encryptionProblem() -> Complaint? { nil }
     package func nameProblems() -> [Problem] { listed.value }
     package func networkProblems(isThorough: Bool) -> [Problem] { [] }
     package func routedSubnets() -> [CIDR] { routed.value }

@@ -159,6 +159,13 @@ extension DockerCall {
         }
         try Unsupported.check(spec, Unsupported.network)
         try review.checkOptions(spec)
+        spec.settleEncryption(byDefault: node.encryption.isDefault)
+        if spec.isEncrypted, let why = state.obstacleToFirstEncryption ?? node.encryption.closedPort
+        {
+            let clear =
+                "for clear text instead, give the network the option encrypted=false, under driver_opts in a Compose file"
+            throw DockerFault(409, "network \(name) cannot be encrypted: \(why); \(clear)")
+        }
         guard let id = NetworkID(seed.id) else { preconditionFailure("\(seed.id) is no id") }
         let warning = (SpecWarnings.network(fields) + spec.ignoredOptions).joined(separator: "\n")
         // `inspect` shows it, but the swarm chooses the numbers.

@@ -68,6 +68,8 @@ package struct DockerNode: Sendable {
     package var taskProblem = ""
     /// The destinations of the machine's routes; only a new network needs them.
     package var routes: [CIDR] = []
+    /// Whether new overlays are encrypted, and where WireGuard's port is closed; only a new network needs them.
+    package var encryption: (isDefault: Bool, closedPort: Complaint?) = (false, nil)
     /// The node's other problems; only `docker info` needs it.
     package var problems: [String] = []
     package var id: NodeID?

@@ -75,10 +75,7 @@ extension NetworkSpec {
         let options = driver?.options ?? Labels()
         let subnets = (ipam?.configs ?? []).map(\.subnet).filter { $0.contains(":") }.prefix(20).map
         { "the subnet \($0.prefix(64)) has no effect: overlay networks have only IPv4" }
-        let isDenied = ["false", "0", "no"].contains(options[Self.encryptedOption]?.lowercased())
         return subnets + options.warnings(besides: [Self.encryptedOption, Self.mtuOption])
-            + (isDenied
-                ? ["the network is encrypted: the option's value is ignored, as in Docker"] : [])
     }
 }
 

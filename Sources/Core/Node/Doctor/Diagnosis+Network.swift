@@ -61,6 +61,15 @@ extension Diagnosis {
         if findings.count > count { needsConfirmation = true }
     }
 
+    mutating func checkUnusedWireGuardPort(_ port: Int) {
+        addClosed(
+            .wireguard,
+            port,
+            "udp",
+            pairs { $0.isHeardOnWireGuardPort == false }.map(\.reversed)
+        )
+    }
+
     func isListening(_ place: Int) -> Bool {
         nodes[place].obstacle == nil
             && nodes[place].examination?.standing?.isManagerListening == true

@@ -1,6 +1,6 @@
 package import Base
 import Overlay
-import SwarmCore
+package import SwarmCore
 
 /// Names the causes behind the examinations of a swarm's nodes, and what they could not show.
 ///
@@ -50,6 +50,42 @@ package struct Diagnosis: Sendable {
             [.gossip, .managerPort].contains(finding.check) && listed.contains(finding)
                 && (causes.contains(.node) || causes.contains(finding.check))
         }
+    }
+
+    /// The fault of a port 4788 that no network needs yet; nil if the datagrams have passed, or say nothing.
+    package static func closedWireGuardPort(
+        among nodes: [ExaminedNode],
+        vxlanPort: Int
+    ) -> Complaint? {
+        var diagnosis = Diagnosis(nodes, own: 0, vxlanPort: vxlanPort, hasPlainNetwork: false)
+        diagnosis.findings = []
+        diagnosis.checkUnusedWireGuardPort(vxlanPort - 1)
+        return diagnosis.findings.first.map { Complaint("\($0.node): \($0.problem)", fix: $0.fix) }
+    }
+
+    /// Mentions the slow encryption of some nodes, and the networks that span nodes in clear text.
+    package mutating func noteEncryption(in state: ClusterState) {
+        guard nodes.count > 1 else { return }
+        let slow = nodes.indices.filter { nodes[$0].examination?.machine.usesWireGuardGo == true }
+        if let first = slow.first {
+            let text =
+                "the slow wireguard-go encrypts on \(names(slow)); load the kernel's module wireguard there, and reboot"
+            notes.append(DoctorNote(node: nodes[first].name, check: .wireguard, text: text))
+        }
+        let clear = state.allNetworks.filter { network in
+            guard network.spec.isOverlay, !network.spec.isEncrypted else { return false }
+            let tasks = state.services(on: network.id).flatMap { state.tasks(of: $0.id) }.filter(
+                \.isLive
+            )
+            return Set(tasks.compactMap(\.node)).count > (network.spec.isIngress ? 0 : 1)
+        }.map(\.name).sorted()
+        if clear.isEmpty { return }
+        let list =
+            clear.prefix(5).joined(separator: ", ")
+            + (clear.count > 5 ? " and \(clear.count - 5) more" : "")
+        let text =
+            "traffic on \(list) crosses between nodes in clear text; only a new network can be encrypted"
+        notes.append(DoctorNote(node: nodes[own].name, check: .wireguard, text: text))
     }
 
     /// For a node that cannot examine others; `why` is nil outside of a swarm.

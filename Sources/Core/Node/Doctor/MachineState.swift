@@ -71,6 +71,8 @@ package struct MachineState: Hashable, Sendable, Codable {
 
     /// Whether `wayOutAdvice` applies.
     package var lacksWayOut: Bool?
+    /// Whether a program encrypts in place of the kernel.
+    package var usesWireGuardGo: Bool?
 
     /// It is no fault, since containers may need no way out.
     package static let wayOutAdvice =

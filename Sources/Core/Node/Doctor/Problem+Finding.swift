@@ -31,6 +31,7 @@ extension Problem {
         case .kernel: .kernel
         case .port: .mesh
         case .path: .vxlan
+        case .encryption: .wireguard
         case .membership, .unmovedNode: .swarm
         case .session: .managerPort
         case .certificate: .certificate

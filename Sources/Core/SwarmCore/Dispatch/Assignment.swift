@@ -46,9 +46,9 @@ package struct Assignment: Sendable {
     ) {
         services = publishers
         mesh = state.meshAddress(of: node)
-        // A node of an earlier version would ignore the option, and send clear text.
+        // Its ports would accept connections that it cannot pass on.
         if let mesh, state.network(mesh.network)?.spec.isEncrypted == true,
-            state.find(node)?.value.description?.wireGuard == nil
+            state.find(node)?.value.description?.carriesEncrypted != true
         {
             self.mesh = nil
         }

@@ -113,7 +113,9 @@ extension Dispatch {
         if let node = state.node(requesting: request.request) {
             return put(.send(id, .joined(grant(node.id, node.certificate.certificate))))
         }
-        if let reason = state.refusal(ofFamily: request.family) {
+        if let reason = state.refusal(ofFamily: request.family)
+            ?? state.refusal(ofNodeWith: request.encryptionProblem)
+        {
             return refuse(id, .invalid, reason)
         }
         let node: NodeID = idGenerator.next()

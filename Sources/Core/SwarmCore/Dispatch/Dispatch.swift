@@ -130,7 +130,9 @@ package struct Dispatch: ~Copyable, Engine {
             }
             if step.new?.value.manager != step.old?.value.manager { renewWelcome() }
             let described = [step.old, step.new].map { $0?.value.description }
-            let isKeyNew = described[0]?.wireGuard?.key != described[1]?.wireGuard?.key
+            let isKeyNew =
+                described[0]?.wireGuard?.key != described[1]?.wireGuard?.key
+                || described[0]?.carriesEncrypted != described[1]?.carriesEncrypted
             if described.contains(where: { $0?.dataPathAddress != nil }) { news.hasPeers = true }
             if let new = step.new?.value, sessions[new.id] != nil,
                 isKeyNew || new.attachments != step.old?.value.attachments

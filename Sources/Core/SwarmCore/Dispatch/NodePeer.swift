@@ -23,7 +23,7 @@ extension ClusterState {
     ///
     /// A node that has left stays in the state, and another one may have its address by now.
     package var peers: [String: NodePeer] {
-        let isEncrypting = networks.contains { $0.value.value.spec.isEncrypted }
+        let isEncrypting = isEncrypting
         var best: [String: (rank: (Int, Timestamp), peer: NodePeer)] = [:]
         for (id, shared) in nodes {
             let node = shared.value

@@ -89,6 +89,8 @@ package struct JoinRequest: Hashable, Sendable {
     package var availability = NodeSpec.Availability.active
     /// That of its data path address, such as `IPv6`; empty from earlier versions.
     package var family = ""
+    /// Why it cannot encrypt, with what to do; empty if it can, or runs no containers.
+    package var encryptionProblem = ""
 
     package init() {}
 }

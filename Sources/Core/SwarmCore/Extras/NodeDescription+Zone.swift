@@ -36,6 +36,7 @@ extension ClusterState {
         guard let mesh = meshAddress(of: node.id), node.description?.networkProblem == nil else {
             return false
         }
-        return network(mesh.network)?.spec.isEncrypted != true || node.description?.wireGuard != nil
+        return network(mesh.network)?.spec.isEncrypted != true
+            || node.description?.carriesEncrypted == true
     }
 }

@@ -13,7 +13,7 @@ package struct Problem: Hashable, Sendable {
         case disk, subnets, kernel, firewall, port, path, membership, session, certificate, step,
             quorum, gate
         /// These follow from the swarm's state.
-        case unmovedNode, lostBuild, volume, fullNetwork
+        case unmovedNode, lostBuild, volume, fullNetwork, encryption
         /// The checks of each minute find these.
         case upstreams, tools, tables, engine, loss
         /// These are problems of a service, and not of the node.

@@ -63,6 +63,7 @@ extension ClusterState {
         let ofServices = buildProblems.prefix(100) + volumeProblems.prefix(100)
         let ofNetworks = NetworkRoom.all(in: self).compactMap(\.warning)
         return Array(unmovedNodes.prefix(20)) + ofServices.map(\.problem) + ofNetworks.prefix(20)
+            + encryptionProblems
     }
 
     fileprivate func services(with problem: Problem, on node: NodeID) -> [String] {

@@ -86,7 +86,7 @@ struct NodeFilter: Sendable {
         if let refusal = needs.access.refusal(by: node.description?.access ?? HostAccess()) {
             return "it \(refusal)"
         }
-        guard needs.isEncrypted, node.description?.wireGuard == nil else { return nil }
+        guard needs.isEncrypted, node.description?.carriesEncrypted != true else { return nil }
         return "it cannot encrypt: \(node.description?.wireGuardProblem ?? "it has no key yet")"
     }
 

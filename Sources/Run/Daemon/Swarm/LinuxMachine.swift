@@ -95,7 +95,18 @@ final class LinuxMachine: Machine {
         try await networks?.perform(job)
     }
 
-    func describe(_ description: inout NodeDescription) { networks?.describe(&description) }
+    func describe(_ description: inout NodeDescription) {
+        networks?.describe(&description)
+        description.encryptsByDefault = encryptsByDefault
+    }
+
+    var encryptsByDefault: Bool { environment.overlay.value.isEncrypted }
+
+    func encryptionProblem() async -> Complaint? {
+        if let networks { return networks.encryption.problem.map { "\($0)" } }
+        return environment.settings.engineSocket == nil
+            ? nil : await onThread { WireGuard.problem() }
+    }
 
     func clear(_ node: NodeID?) async {
         if let tasks = newest.withLock({ $0.take() })?.tasks {

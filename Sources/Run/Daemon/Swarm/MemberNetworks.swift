@@ -23,7 +23,7 @@ final class MemberNetworks: Sendable {
 
     let tasks: TaskInterfaces
     let paths: PathMonitor
-    private let encryption: NodeEncryption
+    let encryption: NodeEncryption
     private let node: RunningNode
     private let environment: LinuxMachine.Environment
     /// The data plane's restorations that were logged.
@@ -52,6 +52,9 @@ final class MemberNetworks: Sendable {
 
     func describe(_ description: inout NodeDescription) {
         encryption.describe(&description, at: node.member?.tunnel)
+        description.isAloneWithoutKey =
+            description.wireGuardProblem != nil
+            && (node.orders.value.assignment?.peers.count ?? 2) <= 1
         description.dataPathAddress = node.member?.tunnel.map { "\($0)" }
         description.networkProblem = missingFeature.map { ($0.isOnlyMesh, "\($0.reason)") }
         description.publishedAddresses = published.withLock { $0 }
@@ -347,8 +350,8 @@ final class MemberNetworks: Sendable {
     /// Tells the data plane of the containers that run; the interfaces of all others are removed.
     private func adopt(_ orders: NodeOrders, hasRebooted: Bool) async throws {
         await limitForwarding()
-        await prepareEncryption()
         try await followTunnel()
+        await prepareEncryption()
         let assignment = orders.assignment ?? Assignment()
         var networks: [OverlayNetwork] = []
         var containers: [AttachedContainer] = []

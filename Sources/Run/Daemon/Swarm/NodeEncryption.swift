@@ -27,6 +27,9 @@ final class NodeEncryption: Sendable {
         return keys.count == 2 ? (keys[0], keys[1]) : nil
     }
 
+    /// Why the node cannot encrypt, with what to do.
+    var problem: String? { state.withLock { $0.problem } }
+
     func describe(_ description: inout NodeDescription, at address: IPAddress?) {
         let (key, problem) = state.withLock { $0 }
         description.wireGuard = nil
@@ -39,6 +42,9 @@ final class NodeEncryption: Sendable {
     func prepare(peers: @escaping @Sendable () -> [IPAddress: WireGuardKey]) async {
         if plane.tables.encryption != nil { return }
         do {
+            if let why = plane.tables.tunnel?.obstacleToEncryption {
+                throw OverlayProblem(.encryption, why)
+            }
             let stored = try Self.stored(in: folder)
             let keys = try await plane.wireGuardKeys(stored: stored)
             if stored == nil {

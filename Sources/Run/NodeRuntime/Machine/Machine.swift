@@ -19,6 +19,12 @@ package protocol Machine: Sendable {
     /// Removes the networks, secrets and gossip of a node that leaves; nil if it is unknown.
     func clear(_ node: NodeID?) async
 
+    /// Whether new overlay networks are encrypted unless they say otherwise.
+    var encryptsByDefault: Bool { get }
+
+    /// Why this machine cannot encrypt the traffic of containers; nil if it can, or has none.
+    func encryptionProblem() async -> Complaint?
+
     // MARK: The networks of the node that started last
 
     /// Begins with those of a new node; nothing is changed yet.

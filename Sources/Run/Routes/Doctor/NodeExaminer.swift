@@ -52,6 +52,7 @@ struct NodeExaminer: Sendable {
             swarm.machine.readState(directories: directories, address: swarm.member?.tunnel)
         }
         machine.version = WaggleVersion.text
+        machine.usesWireGuardGo = swarm.paths?.plane.usesWireGuardGo == true ? true : nil
         machine.upstreams = await upstreams
         machine.unreadServices = Array(swarm.checks.unreadServices.prefix(20))
         machine.known += checks.engineFindings(

@@ -55,6 +55,7 @@ package struct SwarmDoctor: Sendable {
             canCall
             ? await examine(nodes, state, manager)
             : await alone(node, why: "a manager runs an older Waggle")
+        diagnosis.noteEncryption(in: state)
         // A manager that has failed, or cannot open the address, is reported already.
         let absent = diagnosis.findings.filter { $0.check == .node }.map(\.node)
         for check in await silent where !absent.contains(check.node) {
@@ -190,6 +191,26 @@ package struct SwarmDoctor: Sendable {
         var confirmed = diagnosis(all)
         confirmed.addUnconfirmed(of: first)
         return confirmed
+    }
+
+    /// Where two rounds of datagrams have not reached WireGuard's port; nodes that are down are not asked.
+    func closedWireGuardPort(in state: ClusterState) async -> Complaint? {
+        let nodes = state.allNodes.filter {
+            $0.status.state == .ready && $0.description?.wireGuard != nil
+        }
+        guard let manager = swarm.manager, nodes.count > 1 else { return nil }
+        let own = nodes.firstIndex { $0.id == manager.node } ?? -1
+        let port = Int(state.cluster?.value.vxlanPort ?? 4789)
+        var all = await round(nodes, calling: nodes.map(\.takesCalls), own: own, manager)
+        guard Diagnosis.closedWireGuardPort(among: all, vxlanPort: port) != nil else { return nil }
+        let again = await round(
+            nodes,
+            calling: all.map { $0.examination != nil },
+            own: own,
+            manager
+        )
+        for place in all.indices { all[place].confirm(by: again[place]) }
+        return Diagnosis.closedWireGuardPort(among: all, vxlanPort: port)
     }
 
     private static func silentNameServers(in state: ClusterState) async -> [NameServerCheck] {

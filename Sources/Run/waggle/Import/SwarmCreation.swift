@@ -1,3 +1,4 @@
+import SwarmCore
 import DockerWire
 import HTTPAPI
 import JSONWire
@@ -15,6 +16,8 @@ struct SwarmCreation {
     var skipped: Set<String> = []
     var didCreate: (String) throws -> Void = { _ in }
     var beforeServices: () async -> Void = {}
+    /// Whether the swarm is Docker's, for which any value of `encrypted` means yes.
+    var isOfDocker = false
 
     private let saved: SavedSwarm
     private let secrets: SecretSource
@@ -91,7 +94,8 @@ struct SwarmCreation {
     ) async throws -> JSONValue {
         var spec = spec
         switch kind {
-        case .networks, .configs: break
+        case .networks: spec = keepingEncryption(spec)
+        case .configs: break
         // An external driver has the value itself.
         case .secrets where spec.fields(Docker.SecretSpec.self).driver?.name ?? "" != "": break
         case .secrets: spec["Data"] = .string(Base64.encode(try secrets.value(of: name, in: saved)))
@@ -116,6 +120,18 @@ struct SwarmCreation {
             return try await importing("services", body)
         }
         return try await call("POST", [kind.rawValue, "create"], spec)
+    }
+
+    /// Says outright whether a network was encrypted, so that no default changes it.
+    private func keepingEncryption(_ network: JSONValue) -> JSONValue {
+        guard !isOfDocker, network["Driver"] == "overlay" else { return network }
+        var (network, options) = (network, JSONValue.object(network["Options"]?.objectValue ?? []))
+        let old = options[NetworkSpec.encryptedOption]?.stringValue
+        options[NetworkSpec.encryptedOption] = .string(
+            old.map { NetworkSpec.isClear($0) ? "true" : $0 } ?? "false"
+        )
+        network["Options"] = options
+        return network
     }
 
     /// The ids by name of what the swarm has.
@@ -159,7 +175,7 @@ struct SwarmCreation {
             _ = try await call("DELETE", ["networks", old.id])
         }
         guard wanted != .null else { return report(.progress("network ingress: removed")) }
-        _ = try await call("POST", ["networks", "create"], wanted)
+        _ = try await call("POST", ["networks", "create"], keepingEncryption(wanted))
         report(.progress("network \(SwarmSpecs.name(of: wanted) ?? ""): created"))
     }
 

@@ -30,7 +30,9 @@ struct WayOut {
             Console.complain(note.printable())
         }
         try await labelNodes()
-        return try await SwarmCreation(wanted, secrets: secrets, at: api).create()
+        var creation = SwarmCreation(wanted, secrets: secrets, at: api)
+        creation.isOfDocker = true
+        return try await creation.create()
     }
 
     private func labelNodes() async throws {

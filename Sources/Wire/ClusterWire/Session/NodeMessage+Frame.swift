@@ -149,6 +149,7 @@ extension JoinRequest: WireMessage {
         coder.text(2, &token)
         coder.kind(3, &availability)
         coder.text(4, &family)
+        coder.text(5, &encryptionProblem)
     }
 }
 

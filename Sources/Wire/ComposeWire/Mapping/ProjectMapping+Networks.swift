@@ -110,6 +110,9 @@ extension ProjectMapping {
                 "driver_opts",
                 network["driver_opts"].members.allSatisfy {
                     existing["Options"]?[$0.key] == $0.value
+                        || $0.key == NetworkSpec.encryptedOption
+                            && NetworkSpec.isClear(Optional($0.value).text)
+                                == (existing["Options"]?[$0.key] == .none)
                 }
             ),
         ]

@@ -5,6 +5,8 @@ package enum InternalLabel: String, CaseIterable, Sendable {
     case level = "waggle.level"
     case wireGuard = "waggle.wireguard"
     case wireGuardProblem = "waggle.wireguard.problem"
+    case wireGuardUnneeded = "waggle.wireguard.unneeded"
+    case encryptsByDefault = "waggle.overlay.encrypted"
     case dataPathAddress = "waggle.address"
     case brokenPaths = "waggle.broken-paths"
     case overlayProblem = "waggle.overlay.problem"

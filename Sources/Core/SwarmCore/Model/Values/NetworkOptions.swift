@@ -5,8 +5,21 @@ extension NetworkSpec {
     package static let encryptedOption = "encrypted"
     package static let mtuOption = "com.docker.network.driver.mtu"
 
-    /// As in Docker, the option's value does not matter.
+    /// As in Docker, the value of the stored option does not matter.
     package var isEncrypted: Bool { isOverlay && driver?.options[Self.encryptedOption] != nil }
+
+    /// Whether a new network with this value of the option is in clear text.
+    package static func isClear(_ value: String) -> Bool {
+        ["false", "0", "no"].contains(value.lowercased())
+    }
+
+    /// Gives a new overlay the option, or removes one that asks for clear text; stored networks keep their meaning.
+    package mutating func settleEncryption(byDefault: Bool) {
+        guard isOverlay else { return }
+        if driver == nil { driver = Driver(name: "overlay") }
+        let value = driver?.options[Self.encryptedOption] ?? (byDefault ? "true" : "false")
+        driver?.options[Self.encryptedOption] = Self.isClear(value) ? nil : value
+    }
 
     /// The MTU between the nodes, in bytes, if the user has set it.
     package var mtu: Int? {
