@@ -10,7 +10,7 @@ package import Base
 ///     -j DOCKER-USER                 holds, with all chains that it calls
 ///     dockerd's rules
 ///     the gateway bridge's rules
-///     rules appended to FORWARD      do not hold, such as ufw's own
+///     rules appended to FORWARD      do not hold, such as ufw's own; `UFWRules` repeats its user's
 package struct ForwardFilter: Hashable, Sendable {
     /// A chain of the table `filter`.
     package enum Chain: String, CaseIterable, Sendable {
@@ -44,6 +44,8 @@ package struct ForwardFilter: Hashable, Sendable {
     private let user: UserRules?
     private let hasIsolation: Bool
     private let dropsByDefault: Bool
+    /// Nil unless ufw closes something.
+    let ufw: UFWRules?
 
     /// Reads what `iptables -S` prints of the table `filter`.
     ///
@@ -61,6 +63,7 @@ package struct ForwardFilter: Hashable, Sendable {
         user = UserRules(from: Chain.dockerUser.rawValue, in: all, dockerSubnet: dockerSubnet)
         hasIsolation = all[Chain.isolation.rawValue] != nil && all[Self.dropChain] != nil
         dropsByDefault = lines.contains("-P FORWARD DROP")
+        ufw = UFWRules(chains: all)
     }
 
     /// The rules that were added to a chain for the gateway bridge.

@@ -80,6 +80,7 @@ package enum NodeRules: Hashable, Sendable {
     case ports(PublishedPorts)
     case forwarding(ForwardingLimit)
     case outbound(OutboundRules)
+    case ufw(UFWRules)
 
     package enum Table: CaseIterable, Sendable {
         case gateway
@@ -88,6 +89,7 @@ package enum NodeRules: Hashable, Sendable {
         case ports
         case forwarding
         case outbound
+        case ufw
 
         /// Whether it has a set of nodes, whose elements belong to `Steering`.
         package var hasNodes: Bool { self == .tunnels || self == .tunnels6 }
@@ -100,6 +102,7 @@ package enum NodeRules: Hashable, Sendable {
         case .ports: .ports
         case .forwarding: .forwarding
         case .outbound: .outbound
+        case .ufw: .ufw
         }
     }
 }

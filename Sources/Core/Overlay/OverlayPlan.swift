@@ -194,6 +194,11 @@ package struct OverlayPlan: Sendable {
     private mutating func planFirewalls() {
         let hasGateway = tables.gateway != nil
         guard hasGateway || tables.isComplete else { return }
+        if let ufw = view.forwardFilter?.ufw, hasGateway {
+            add(.firewall, loading(.ufw(ufw)))
+        } else if view.forwardFilterProblem == nil || !hasGateway {
+            add(.firewall, removing(.ufw))
+        }
         add(.firewall, view.forwardFilter?.actions(hasGateway: hasGateway).map { .node($0) } ?? [])
         if let zones = view.zones, zones.hasGateway != hasGateway {
             add(.firewall, [.node(.setFirewallZone(hasGateway ? zones.zone : nil))])

@@ -107,7 +107,9 @@ struct KernelReader: Sendable {
 
     /// How `nft` prints a table; nil if it is not there.
     func listing(of table: NodeRules.Table) -> String? {
-        nft("-s \(table.hasNodes ? "-t " : "")list table \(settings.name(of: table))")
+        nft(
+            "-s \(table.hasNodes || table == .ufw ? "-t " : "")list table \(settings.name(of: table))"
+        )
     }
 
     /// The destinations of the node's routes in all tables, without the default route.

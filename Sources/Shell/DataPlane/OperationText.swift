@@ -107,6 +107,7 @@ extension DataPlaneSettings {
         case .ports: "ip waggle_ports_\(scope)"
         case .forwarding: "ip waggle_forwarding"
         case .outbound: "inet waggle_outbound"
+        case .ufw: "ip waggle_ufw"
         }
     }
 
@@ -128,6 +129,7 @@ extension DataPlaneSettings {
             case .ports(let ports): Self.chains(ports)
             case .forwarding(let limit): Self.chains(limit)
             case .outbound(let rules): rules.chains
+            case .ufw(let rules): rules.chains
             }
         let table = "table \(name(of: rules.table))"
         // nft 0.9.8 crashes unless the set comes before the flush.

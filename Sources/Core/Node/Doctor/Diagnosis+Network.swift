@@ -290,7 +290,10 @@ extension Diagnosis {
             return skip(index, .mesh, "why \(subject)", why: why)
         }
         if filters.isEmpty { return addClosed(.mesh, port, "tcp", probes) }
-        let advice = "if that is not intended, allow it in the chain \(node.machine.filterNames)"
+        let place =
+            filters.allSatisfy { $0.contains("waggle_ufw") }
+            ? "ufw" : "the chain \(node.machine.filterNames)"
+        let advice = "if that is not intended, allow it in \(place)"
         notes.append(DoctorNote(node: node.name, check: .mesh, text: "\(subject); \(advice)"))
         needsConfirmation = true
     }

@@ -66,7 +66,8 @@ package struct FirewallChain: Hashable, Sendable, Codable {
         ("\n" + text).split(separator: "\ntable ").flatMap { text -> [BaseChain] in
             let name = words(text.prefix { $0 != "{" })
             guard name.count == 2, ["inet", isV6 ? "ip6" : "ip"].contains(name[0]),
-                isPlain(name[1]), !name[1].hasPrefix("waggle"), !name[1].hasPrefix("docker")
+                isPlain(name[1]), !name[1].hasPrefix("waggle") || name[1] == "waggle_ufw",
+                !name[1].hasPrefix("docker")
             else { return [] }
             let chains = text.split(separator: "\tchain ").dropFirst().map { chain in
                 (chain.prefix { $0 != " " }, chain.split(separator: "\n").dropFirst().map(words))

@@ -1,3 +1,4 @@
+import FoundationEssentials
 import Routes
 import NodeRuntime
 import Tasks
@@ -127,6 +128,7 @@ final class MemberNetworks: Sendable {
                 }
             }
             group.addTask { for await _ in self.environment.overlay.values() { post(.reloaded) } }
+            group.addTask { await Self.watchUFW { post(.hostChanged) } }
             do throws(OverlayProblem) {
                 try plane.watchContainers()
                 let changes = try plane.hostChanges()
@@ -139,6 +141,24 @@ final class MemberNetworks: Sendable {
                     metadata: ["why": "\(error)"]
                 )
             }
+        }
+    }
+
+    /// Notices ufw's changes by its files, since iptables-legacy tells of none; ufw writes them before the rules.
+    private static func watchUFW(_ changed: () -> Void) async {
+        func dates() -> [Date?] {
+            ["user.rules", "ufw.conf"].map {
+                (try? FileManager.default.attributesOfItem(atPath: "/etc/ufw/\($0)"))?[
+                    .modificationDate
+                ] as? Date
+            }
+        }
+        var (older, old) = (dates(), dates())
+        while (try? await Task.sleep(for: .seconds(2))) != nil {
+            let new = dates()
+            if new != older { changed() }
+            older = old
+            old = new
         }
     }
 
