@@ -9,21 +9,28 @@ struct FieldChange {
     let old: String?
     let new: String?
 
-    /// The fields in which two specs differ, without the values of variables, files and options.
+    /// The ends of the paths whose texts are names, images, mount paths or one of Docker's own words.
+    private static let shownEndings = [
+        ".Name", ".Image", ".Source", ".Target", ".Subpath", ".Type", ".Propagation",
+        ".Consistency",
+        ".SecretName", ".ConfigName", ".Aliases", ".Protocol", ".PublishMode", ".Mode",
+        ".Condition",
+        ".FailureAction", ".Order", ".Isolation",
+    ]
+    /// Below these, users choose the keys, which may look like one of those ends.
+    private static let maps = [".Env.", ".Labels.", ".Options.", ".DriverOpts.", ".Sysctls."]
+    private static let shownLabels = ["waggle.service.build", "com.docker.stack.image"]
+
+    /// The fields in which two specs differ; a text is hidden unless it cannot be a secret.
     static func all(from old: JSONValue, to new: JSONValue) -> [FieldChange] {
-        var (before, after) = ([String: String](), [String: String]())
+        var (before, after) = ([String: JSONValue](), [String: JSONValue]())
         flatten(old, at: "", into: &before)
         flatten(new, at: "", into: &after)
-        let mask = VariableMask(
-            environment: (Array(before) + Array(after)).filter { $0.key.contains(".Env.") }
-                .map { "=\($0.value)" }.sorted()
-        )
         return Set(before.keys).union(after.keys).sorted().filter { before[$0] != after[$0] }
             .map { path in
-                func shown(_ text: String) -> String {
-                    // Drivers take passwords as options.
-                    path == "Data" || path.contains(".Env.") || path.contains(".Options.")
-                        ? VariableMask.hidden : mask.apply(to: text)
+                func shown(_ value: JSONValue) -> String {
+                    value.stringValue.map { isShown(".\(path)") ? $0 : VariableMask.hidden }
+                        ?? "\(value)"
                 }
                 return FieldChange(
                     path: path,
@@ -33,10 +40,18 @@ struct FieldChange {
             }
     }
 
+    private static func isShown(_ path: String) -> Bool {
+        maps.contains(where: path.contains)
+            ? shownLabels.contains {
+                [".Labels.\($0)", ".TaskTemplate.ContainerSpec.Labels.\($0)"].contains(path)
+            }
+            : shownEndings.contains(where: path.hasSuffix)
+    }
+
     private static func flatten(
         _ value: JSONValue,
         at path: String,
-        into all: inout [String: String]
+        into all: inout [String: JSONValue]
     ) {
         switch value {
         case .null: break
@@ -52,7 +67,7 @@ struct FieldChange {
         case .array(let variables) where path.hasSuffix(".Env"):
             for text in variables.compactMap(\.stringValue) {
                 let name = text.prefix { $0 != "=" }
-                all["\(path).\(name)"] = String(text.dropFirst(name.count + 1))
+                all["\(path).\(name)"] = .string(String(text.dropFirst(name.count + 1)))
             }
         case .array(let elements) where elements.contains { $0.objectValue != nil }:
             for (place, element) in elements.enumerated() {
@@ -60,9 +75,9 @@ struct FieldChange {
             }
         case .array(let words):
             if !words.isEmpty {
-                all[path] = words.map { $0.stringValue ?? "\($0)" }.joined(separator: " ")
+                all[path] = .string(words.map { $0.stringValue ?? "\($0)" }.joined(separator: " "))
             }
-        default: all[path] = value.stringValue ?? "\(value)"
+        default: all[path] = value
         }
     }
 

@@ -1,4 +1,4 @@
-/// Hides the values of a container's variables in texts that others may read.
+/// Hides the values of a container's variables, and its other free texts, in texts that others may read.
 package struct VariableMask {
     /// What stands for a value that must not be shown.
     package static let hidden = "(hidden)"
@@ -10,10 +10,11 @@ package struct VariableMask {
     /// The values by their first `bytesMin` bytes.
     private var values: [UInt64: [[UInt8]]] = [:]
 
-    /// Takes lines such as `NAME=VALUE`.
-    package init(environment: [String]) {
-        for line in environment {
-            let value = Array(line.utf8.drop { $0 != UInt8(ascii: "=") }.dropFirst())
+    /// Takes lines such as `NAME=VALUE`, and texts that are hidden as a whole.
+    package init(environment: [String], texts: [String] = []) {
+        for text in environment.map({ $0.drop { $0 != "=" }.dropFirst() }) + texts.map({ $0[...] })
+        {
+            let value = Array(text.utf8)
             if value.count >= Self.bytesMin {
                 values[Self.key(value[...]), default: []].append(value)
             }
@@ -58,11 +59,32 @@ extension SwarmTask {
     /// The start of the error after failed health checks.
     static let unhealthy = "unhealthy container"
 
-    /// An error of the task without the values of its variables, or what its health check has printed.
+    /// An error of the task without the values of its variables and the like, or what its health check has printed.
     func masked(_ error: String) -> String {
         if error == "" { return error }
         if TaskCondition(error: error) == .unhealthy { return Self.unhealthy }
-        return VariableMask(environment: template.value.spec.container?.environment ?? [])
+        let spec = template.value.spec
+        return VariableMask(environment: spec.container?.environment ?? [], texts: spec.freeTexts)
             .apply(toError: error)
+    }
+}
+
+extension TaskSpec {
+    /// What an engine may quote in an error, and what is no name, image or mount path.
+    fileprivate var freeTexts: [String] {
+        guard let container else { return [] }
+        let drivers = [logDriver] + container.mounts.map { $0.volume?.driver }
+        let maps =
+            drivers.compactMap { $0?.options } + networks.map(\.options) + [container.sysctls]
+        let lists: [[String]] = [
+            container.command, container.arguments, container.groups, container.hosts,
+            container.capabilitiesAdded, container.capabilitiesDropped,
+            container.healthCheck?.test ?? [], container.dns?.options ?? [],
+            container.dns?.search ?? [],
+            [container.directory, container.user, container.hostname, container.stopSignal],
+            container.mounts.compactMap { $0.tmpfs?.options },
+            maps.flatMap { $0.entries.map(\.value) },
+        ]
+        return Array(lists.joined())
     }
 }
