@@ -15,6 +15,8 @@ package struct Stack: Sendable {
         package var isBuilt = false
         /// The image that has to be pulled.
         package var pull: String?
+        /// The image of which it is not known whether nodes can pull it without a login.
+        package var unaskedImage: String?
         /// The folders that have to be created.
         package var folders: [String] = []
         /// How long Compose would wait for its first healthy check.

@@ -1,9 +1,12 @@
+package import SwarmCore
 package import JSONWire
 
 /// All that a project's stack depends on beside the project: the command, the machine and the swarm.
 package struct Surroundings: Sendable {
     /// The options of the command, and the defaults that Compose would add.
     package struct Options: Sendable {
+        /// Whether deployed services lose their registry logins.
+        package var dropsLogins = false
         /// It overrides each `pull_policy`.
         package var pull: String?
         package var takesOver = false
@@ -47,6 +50,8 @@ package struct Surroundings: Sendable {
     package var variables: [String: String]?
     /// The names of the images that other nodes can pull.
     package var pullable: Set<String> = []
+    /// What their registries have said without a login, by the references with digests.
+    package var access: [String: RegistryAccess] = [:]
 
     // As Docker's API describes them.
     package var images: [String: JSONValue] = [:]

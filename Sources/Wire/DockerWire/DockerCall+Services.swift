@@ -106,7 +106,9 @@ extension DockerCall {
         try review.checkTemplates(spec, after: old.spec)
         try state.checkSizes(spec, after: old.spec)
         let kept = try request.keptRegistryAuth(of: old)
-        if spec.annotations.isProject, !request.hasLogin,
+        if try request.object().fields("Labels")?.text(ServiceLabel.dropsLogin) == "true" {
+            spec.setRegistryAuth(nil)
+        } else if spec.annotations.isProject, !request.hasLogin,
             request.parameter("registryAuthFrom") != "previous-spec"
         {
             spec.setRegistryAuth(
@@ -123,6 +125,7 @@ extension DockerCall {
     /// Reads a spec, refuses what cannot be carried out, and replaces names of networks by ids.
     func serviceSpec(_ fields: Fields) throws(DockerFault) -> ServiceSpec {
         var spec = try ServiceSpec(fields)
+        spec.annotations.labels[ServiceLabel.dropsLogin] = nil
         try Unsupported.check(spec, Unsupported.service)
         for place in spec.task.networks.indices {
             spec.task.networks[place].target = try networkID(spec.task.networks[place].target)

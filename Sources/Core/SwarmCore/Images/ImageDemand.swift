@@ -42,6 +42,7 @@ struct ImageDemand: Sendable {
         for (id, service) in state.services {
             if service.value.spec.annotations.isProject {
                 needs.formUnion(failedPulls(of: id, in: state))
+                keepPrivateImages(of: service.value)
             }
             let specs = [service.value.spec, service.value.previousSpec].compactMap(\.self).filter {
                 $0.task.container?.build != nil
@@ -79,6 +80,17 @@ struct ImageDemand: Sendable {
             && (owners[build] ?? []).contains {
                 node.mayHoldCode(of: $0) && node.mayHoldCode(of: $1)
             }
+    }
+
+    /// An image that nodes cannot pull is kept like a local build.
+    private mutating func keepPrivateImages(of service: Service) {
+        for case let spec? in [service.spec, service.previousSpec]
+        where spec.accessWithoutLogin ?? .open != .open {
+            for build in spec.annotations.pulledBuilds {
+                builds[build] = builds[build] ?? [spec.task.container?.image ?? ""]
+                owners[build, default: []].append((spec, service.spec))
+            }
+        }
     }
 
     /// A task that cannot pull its image says why, and waits for a copy.

@@ -50,14 +50,14 @@ extension Deploy {
     /// What the driver carries out, one at a time.
     package enum Step: Hashable, Sendable {
         /// Remove and write on a copy of the state, since a real write would stop halfway at a refusal.
-        case plan(withLogin: Bool)
+        case plan
         case createFolders
         /// Carry out a `VolumeReset`; its result is a `ProjectStatus`.
         case reset([String])
         case takeOver(TakeOver)
         case remove([String])
         /// Run `docker stack deploy`, without the services of these names in the project.
-        case write(without: [String], withLogin: Bool)
+        case write(without: [String])
         case finish(DeployEnd)
         /// Read the rollouts.
         case watch
@@ -72,8 +72,7 @@ extension Deploy {
         package enum Kind: Sendable {
             /// The leader has changed a service between the read and the write.
             case outdated
-            /// The credential store cannot be read.
-            case lockedLogin
+
             case other
         }
 

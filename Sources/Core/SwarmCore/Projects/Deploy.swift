@@ -22,7 +22,7 @@ package struct Deploy: Engine, Sendable {
     private let mode: Mode
     private let options: Options
     /// The current step and those after it.
-    private var steps: Deque<Step> = [.plan(withLogin: true)]
+    private var steps: Deque<Step> = [.plan]
     private var failures = (count: 0, since: Moment.zero)
     /// When the current step was first answered.
     private var answeredAt: Moment?
@@ -32,7 +32,7 @@ package struct Deploy: Engine, Sendable {
     private var due: Moment?
     /// The last line about each service.
     private var shown: [String: String] = [:]
-    private var outputs: Deque<Output> = [.perform(.plan(withLogin: true))]
+    private var outputs: Deque<Output> = [.perform(.plan)]
 
     /// `orphans`: the services to remove.
     package init(_ services: [Service], orphans: [String], mode: Mode, options: Options = Options())
@@ -56,7 +56,7 @@ package struct Deploy: Engine, Sendable {
         switch input {
         case .failed(let failure): return take(failure, of: step, at: now)
         case .planned(let findings, let unplaced):
-            take(findings, unplaced, withLogin: step == .plan(withLogin: true))
+            take(findings, unplaced)
         case .watched(let rollouts): take(rollouts, at: now)
         case .answered(let status):
             if case .ask(let request) = step {
@@ -135,8 +135,7 @@ package struct Deploy: Engine, Sendable {
 
     private mutating func take(
         _ findings: DeployCheck.Findings,
-        _ unplaced: [String: String],
-        withLogin: Bool
+        _ unplaced: [String: String]
     ) {
         outputs += findings.notes.map { .note($0) }
         guard findings.refusals.isEmpty else { return end(.refused(findings.refusals)) }
@@ -153,7 +152,7 @@ package struct Deploy: Engine, Sendable {
         // A renamed service needs the ports of its predecessor.
         if !orphans.isEmpty { steps.append(.remove(orphans)) }
         let busy = services.filter { findings.busyJobs.contains($0.swarmName) }
-        steps.append(.write(without: busy.map(\.name), withLogin: withLogin))
+        steps.append(.write(without: busy.map(\.name)))
         steps.append(
             .finish(
                 DeployEnd(
@@ -170,14 +169,6 @@ package struct Deploy: Engine, Sendable {
     private mutating func take(_ failure: Failure, of step: Step, at now: Moment) {
         failures = (failures.count + 1, failures.count == 0 ? now : failures.since)
         switch (step, failure.kind) {
-        case (.plan(withLogin: true), .lockedLogin):
-            outputs.append(
-                .note(
-                    "no login was read, so the services keep those that they have: \(failure.text)"
-                )
-            )
-            steps = [.plan(withLogin: false)]
-            due = now
         case (.ask(let request), _) where request.phase == .find: end(.refused([failure.text]))
         case (.plan, _), (.createFolders, _), (.confirm, _): end(.refused([failure.text]))
         case (.write, .outdated) where failures.count < Self.attemptsMax: due = now

@@ -71,6 +71,7 @@ package struct DeployCheck: Sendable {
         }
         for service in written where service.spec.mode != .replicated(replicas: 0) {
             ask(about: service, acceptsDifference: acceptsDifference)
+            known.refusals += [unreachableImage(of: service.spec)].compactMap(\.self)
             if service.spec.tiedNode == node { known.refusals += awayVolumes(of: service) }
         }
         for other in before.allNodes where !newVolumes.isEmpty {
@@ -104,6 +105,25 @@ package struct DeployCheck: Sendable {
         }.map(\.source)
         restored = Set(state.uses(of: takeOver).map(\.name)).subtracting(folders).sorted()
         questions[node] = DataInspection(volumes: restored)
+    }
+
+    /// Why a node that may get a task can neither pull the private image nor run a copy of it.
+    private func unreachableImage(of spec: ServiceSpec) -> String? {
+        guard spec.accessWithoutLogin == .login else { return nil }
+        let builds = spec.annotations.pulledBuilds
+        let check = PlacementCheck(spec)
+        return state.allNodes.first { other in
+            other.id != node && check.takes(other)
+                && other.description?.architectures.first.map { builds.best(for: [$0]) == nil }
+                    == true
+        }.map { other in
+            let why =
+                builds.isEmpty
+                ? "this node's engine cannot export it" : "it has another architecture"
+            return
+                "service \(spec.annotations.composeName): its image needs a login, and \(other.callName) cannot get a copy, since \(why); "
+                + "add --with-registry-auth to give your login to the nodes"
+        }
     }
 
     /// The moves that a service needs which has to run on this node.

@@ -40,6 +40,10 @@ extension ServiceLabel {
     package static let projectNetwork = projectPrefix + "network"
     /// The `ImageBuild`s of an image that nodes pull, which the API adds and hides.
     package static let pulledBuilds = projectPrefix + "builds"
+    /// What the registry has said to a request for its image without a login: a `RegistryAccess`.
+    package static let projectAccess = projectPrefix + "access"
+    /// Asks the API to drop the service's login; it is not stored.
+    package static let dropsLogin = projectPrefix + "logout"
 }
 
 extension Annotations {
@@ -154,5 +158,20 @@ extension Sequence<Annotations> {
     package func key(ofNetwork name: String, in project: String) -> String {
         filter { $0.stack == project }.compactMap { $0.key(ofNetwork: name) }.first
             ?? String(name.trimmingPrefix(project + "_"))
+    }
+}
+
+/// Whether nodes without a login can pull an image.
+package enum RegistryAccess: String, Sendable {
+    case open, login
+    /// The registry has not answered.
+    case unknown
+}
+
+extension ServiceSpec {
+    /// Nil unless a deploy has asked the registry, and the service has no login.
+    var accessWithoutLogin: RegistryAccess? {
+        guard task.container?.registryAuth == nil else { return nil }
+        return annotations.labels[ServiceLabel.projectAccess].flatMap(RegistryAccess.init)
     }
 }

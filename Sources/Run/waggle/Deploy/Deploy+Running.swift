@@ -31,12 +31,8 @@ extension Deploy.Failure {
             (error as? CommandFailure).map {
                 [$0.why, $0.advice].compactMap(\.self).joined(separator: "; ")
             } ?? "\(error)"
-        // `docker` has nothing but its words for these two.
-        self.init(
-            text.hasSuffix("out of sequence")
-                ? .outdated : text.contains("error getting credentials") ? .lockedLogin : .other,
-            text
-        )
+        // `docker` has nothing but its words for this.
+        self.init(text.hasSuffix("out of sequence") ? .outdated : .other, text)
     }
 }
 

@@ -16,7 +16,7 @@ struct DeployCommand: AsyncParsableCommand {
             waggle deploy [--file <file> ...] [--project-name <project-name>] [--env-file <env-file> ...] \
             [--profile <profile> ...] [--project-directory <project-directory>] [--pull <pull>] [--remove-orphans] \
             [--take-over] [--accept-difference] [--detach] [--print] [--plan] [--no-deps] [--force-recreate] \
-            [--scale <service=number> ...] [--build] [--socket <socket>] [<service> ...]
+            [--scale <service=number> ...] [--build] [--with-registry-auth] [--socket <socket>] [<service> ...]
             """,
         discussion: """
             Run it on a manager, where you would run 'docker compose up'. It exits with 0 once all services run or \
@@ -46,6 +46,11 @@ struct DeployCommand: AsyncParsableCommand {
 
     @Flag(help: "Fail if a Dockerfile is missing; each deploy builds the images anyway.")
     var build = false
+    @Flag(
+        help:
+            "Give your registry login to the nodes; without it, they copy private images from this one."
+    )
+    var withRegistryAuth = false
 
     @OptionGroup var socket: SocketOption
 
@@ -92,7 +97,9 @@ struct DeployCommand: AsyncParsableCommand {
                 "note: beyond this plan, --force-recreate replaces the tasks of \(choice.recreated(in: project).joined(separator: ", "))"
             )
         }
+        deploy.sendsLogin = withRegistryAuth
         if !plan { try await deploy.getImages() }
+        if !withRegistryAuth { await deploy.findPrivateImages() }
         for line in deploy.stack.differences { Console.complain("note: \(line)") }
         var driver = DeployDriver(deploy, socket.daemon(for: "deploy"))
         let outcome = try await driver.run(plan ? .plan : detach ? .detach : .watch)

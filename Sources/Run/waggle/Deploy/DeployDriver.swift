@@ -43,7 +43,7 @@ struct DeployDriver {
 
     /// Throws if the daemon cannot make a plan, with the exit status for that.
     private mutating func result(of step: Deploy.Step) async throws -> Deploy.Input {
-        if case .plan(let withLogin) = step { plan = try await deploy.plan(withLogin: withLogin) }
+        if step == .plan { plan = try await deploy.plan() }
         do { return try await perform(step) } catch {
             return .failed(Deploy.Failure(error))
         }
@@ -67,8 +67,7 @@ struct DeployDriver {
                 of: "the data"
             )
         case .remove(let names): try deploy.docker.run(["service", "rm"] + names)
-        case .write(let names, let withLogin):
-            try deploy.send(by: deploy.docker, without: names, withLogin: withLogin)
+        case .write(let names): try deploy.send(by: deploy.docker, without: names)
         case .finish(let end):
             _ = try await daemon.send("POST", ["swarm", "deploys", "finish"], body: end.callBytes)
         case .watch: return .watched(try await daemon.rollouts(of: deploy.project.name))

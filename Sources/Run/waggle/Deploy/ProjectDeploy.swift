@@ -17,6 +17,8 @@ struct ProjectDeploy: Sendable {
     private(set) var orphans: [String] = []
 
     var options = Deploy.Options()
+    /// Whether the nodes get the user's registry login.
+    var sendsLogin = false
 
     var docker: DockerCommand { DockerCommand(socket: daemon.client.socketPath) }
 
@@ -92,7 +94,27 @@ struct ProjectDeploy: Sendable {
         try stack.check(shown: shown)
     }
 
-    func plan(withLogin: Bool) async throws -> Plan {
+    /// Asks the registries, without a login, for the images that nodes would pull and that are not known yet.
+    mutating func findPrivateImages() async {
+        let client = APIClient(socketPath: daemon.client.socketPath, timeoutMilliseconds: 5_000)
+        let questions = Set(stack.services.compactMap(\.unaskedImage)).map { image in
+            let path = ["distribution"] + image.split(separator: "/").map { String($0) } + ["json"]
+            return (image, Task { try? await client.send(APIRequest(method: "GET", path: path)) })
+        }
+        for (image, question) in questions {
+            let response = await question.value
+            // The engine passes on some registries' refusals only as words.
+            let text = String(decoding: response?.body ?? [], as: UTF8.self)
+            let isRefused =
+                [401, 403].contains(response?.status)
+                || ["unauthorized", "denied", "no basic auth credentials"].contains(
+                    where: text.contains
+                )
+            around.access[image] = response?.status == 200 ? .open : isRefused ? .login : .unknown
+        }
+    }
+
+    func plan() async throws -> Plan {
         for service in stack.services
         where around.options.isPlan && (service.isBuilt || service.pull != nil) {
             Console.complain(
@@ -105,7 +127,7 @@ struct ProjectDeploy: Sendable {
         ]
         return try await Plan(at: daemon, query: query) { docker in
             if !orphans.isEmpty { try docker.run(["service", "rm"] + orphans) }
-            try send(by: docker, withLogin: withLogin)
+            try send(by: docker)
         }
     }
 
@@ -126,8 +148,9 @@ struct ProjectDeploy: Sendable {
         }
     }
 
-    func send(by docker: DockerCommand, without services: [String] = [], withLogin: Bool) throws {
+    func send(by docker: DockerCommand, without services: [String] = []) throws {
         var around = around
+        around.options.dropsLogins = !sendsLogin
         around.options.scratch = try PrivateFolder().path
         defer { try? FileManager.default.removeItem(atPath: around.options.scratch) }
         let stack = Stack(project, in: around)
@@ -135,7 +158,7 @@ struct ProjectDeploy: Sendable {
             try DurableFile.replace(file.path, with: Array(file.text.utf8))
         }
         let options =
-            (withLogin ? ["--with-registry-auth"] : []) + [
+            (sendsLogin ? ["--with-registry-auth"] : []) + [
                 "--resolve-image=never", "--compose-file=-",
             ]
         try docker.run(

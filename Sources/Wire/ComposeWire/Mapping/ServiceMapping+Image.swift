@@ -36,6 +36,10 @@ extension ServiceMapping {
         } else {
             choosePull(policy)
             pinImage(mayPull: policy != "never")
+            noteAccess()
+        }
+        if around.options.dropsLogins, old != nil {
+            set(label: ServiceLabel.dropsLogin, to: "true")
         }
         if json["entrypoint"] == [] {
             // A swarm takes an empty list for none, and this form also clears the image's command.
@@ -45,6 +49,19 @@ extension ServiceMapping {
                     (image?["Config"]?["Cmd"] ?? old?.container["Args"]).texts
                 )
             }
+        }
+    }
+
+    /// Records whether nodes can pull the image without a login; each digest is asked for until that is known.
+    private func noteAccess() {
+        let image = json["image"].text
+        guard ImageName(image).digest != nil else { return }
+        let known = old.flatMap {
+            $0.container["Image"].text == image ? $0.label(ServiceLabel.projectAccess) : nil
+        }
+        set(label: ServiceLabel.projectAccess, to: around.access[image]?.rawValue ?? known)
+        if known.flatMap(RegistryAccess.init) ?? .unknown == .unknown {
+            summary.unaskedImage = image
         }
     }
 

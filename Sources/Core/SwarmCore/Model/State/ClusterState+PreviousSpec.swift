@@ -7,7 +7,7 @@ extension ServiceSpec {
             ServiceLabel.projectContainer, ServiceLabel.projectExpose, ServiceLabel.projectRestarts,
             ServiceLabel.projectCheck, ServiceLabel.projectFiles, ServiceLabel.projectNetworks,
             ServiceLabel.projectProfiles, ServiceLabel.projectFollows, ServiceLabel.projectNear,
-            ServiceLabel.projectImageDate, ServiceLabel.projectCreates,
+            ServiceLabel.projectImageDate, ServiceLabel.projectCreates, ServiceLabel.projectAccess,
         ] {
             same.annotations.labels[key] = other.annotations.labels[key]
         }

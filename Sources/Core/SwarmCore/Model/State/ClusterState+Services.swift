@@ -117,11 +117,14 @@ extension ClusterState {
     }
 
     /// The previous spec, with the newer credentials for its registry; its own may have expired.
+    ///
+    /// A login that a project has dropped does not come back.
     private func specForRollback(of service: Service) -> ServiceSpec? {
         guard rulesVersion >= .homes, var spec = service.previousSpec,
             var old = spec.task.container, let new = service.spec.task.container,
-            new.registryAuth != nil,
-            ImageReference.registry(of: old.image) == ImageReference.registry(of: new.image)
+            new.registryAuth == nil
+                ? rulesVersion >= .keptData && service.spec.annotations.isProject
+                : ImageReference.registry(of: old.image) == ImageReference.registry(of: new.image)
         else { return service.previousSpec }
         old.registryAuth = new.registryAuth
         spec.task.runtime = .container(old)
