@@ -210,7 +210,12 @@ package struct Daemon: Sendable {
                 if SwarmRoutes.concerns(request) { return SwarmRoutes.bodyMode(of: request) }
                 return isLocal(request) ? .collected : DockerRoutes.bodyMode(of: request)
             },
-            answer: { request, input in
+            answer: { [isGroupChosen = configuration.api.isGroupExplicit] request, input in
+                if !isGroupChosen,
+                    let refusal = await access.refusal(of: request.peer, beside: swarm.engine)
+                {
+                    return .whole(refusal)
+                }
                 if SwarmRoutes.concerns(request) {
                     return await backups.answer(request, input)
                 }

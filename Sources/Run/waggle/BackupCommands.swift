@@ -9,7 +9,7 @@ import Terminal
 struct BackupKeyOption: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "File with the backup's key; create one with 'head -c 32 /dev/urandom > FILE'.",
+            "File with the backup's key; - reads stdin.",
             valueName: "file"
         )
     )
@@ -41,7 +41,8 @@ struct BackupCommand: AsyncParsableCommand {
         discussion: """
             Run it on any manager, while the swarm keeps working. The file has the swarm's state and \
             this manager's identity, which is all that 'waggle restore' needs. It does not have images \
-            or volumes. Keep the key apart from the backup.
+            or volumes. Create the key once, with '(umask 077; head -c 32 /dev/urandom > FILE)', and keep it \
+            apart from the backup.
             """
     )
 

@@ -88,6 +88,9 @@ package struct DaemonCommand: AsyncParsableCommand {
                 for warning in try configuration.check() { Console.complain("warning: \(warning)") }
                 return
             }
+            if let config, configuration.gossip?.keys.isEmpty == false {
+                FileAccess.makePrivate(config)
+            }
             try await Daemon(configuration, reread: load).run()
         } catch let error as StartupError {
             throw CommandFailure(

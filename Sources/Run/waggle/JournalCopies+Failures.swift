@@ -84,7 +84,7 @@ extension JournalCopies {
                 what: what,
                 why: "\(keyFile): a key has 32 to 65536 bytes, and this file "
                     + (bytes > SealedBackup.keyFileBytesMax ? "more" : "\(bytes)"),
-                advice: "create one with 'head -c 32 /dev/urandom > FILE'"
+                advice: "create one with '(umask 077; head -c 32 /dev/urandom > FILE)'"
             )
         }
     }

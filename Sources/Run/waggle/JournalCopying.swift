@@ -141,6 +141,7 @@ package enum JournalCopies {
             !isNew
                 || (SealedBackup.keyFileBytesMin...SealedBackup.keyFileBytesMax).contains(key.count)
         else { throw BackupKeyFault.size(key.count) }
+        if file != "-" { FileAccess.makePrivate(file) }
         return key
     }
 
@@ -158,7 +159,7 @@ package enum JournalCopies {
                 what: "journal backup",
                 why: "\(path) has a swarm's keys and passwords, so its backup must be encrypted",
                 advice:
-                    "create a key with 'head -c 32 /dev/urandom > FILE', store it apart from the "
+                    "create a key with '(umask 077; head -c 32 /dev/urandom > FILE)', store it apart from the "
                     + "backup, and give --key-file FILE"
             )
         }

@@ -63,3 +63,14 @@ package struct FileAccess: Hashable, Sendable {
         isSocket = status.st_mode & S_IFMT == S_IFSOCK
     }
 }
+
+extension FileAccess {
+    /// Takes the rights of other users from a file with a key; one that cannot be changed stays as it is.
+    package static func makePrivate(_ path: String) {
+        var status = stat()
+        guard unsafe stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG,
+            status.st_mode & 0o077 != 0
+        else { return }
+        _ = unsafe chmod(path, status.st_mode & 0o700)
+    }
+}

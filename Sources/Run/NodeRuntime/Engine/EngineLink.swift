@@ -24,6 +24,8 @@ package actor EngineLink {
         var isUnreachable = false
         /// Whether it has not answered yet.
         var isSlow = false
+        /// Nil if the engine has not answered.
+        var hasAuthorizationPlugin: Bool?
     }
 
     /// The last answer to a question that is asked once at a time.
@@ -56,6 +58,7 @@ package actor EngineLink {
     /// The API versions of the engine when it last answered.
     private let served = Mutex<ClosedRange<DockerVersion>?>(nil)
     private var askedAt = ContinuousClock.now
+    private var hadAuthorizationPlugin = false
     private var finding = Answer(value: Finding())
     private var connection = Answer<Result<EngineProxy, EngineProblem>?>(value: nil)
 
@@ -113,6 +116,12 @@ package actor EngineLink {
             nil, false,
             info.flatMap { try? JSONValue(parsing: $0.body) }?["DockerRootDir"]?.stringValue
         )
+    }
+
+    /// Whether the engine had an authorization plugin when it last answered.
+    package func hasAuthorizationPlugin() async -> Bool {
+        if let has = await look().hasAuthorizationPlugin { hadAuthorizationPlugin = has }
+        return hadAuthorizationPlugin
     }
 
     /// The engine for users' requests, also if it cannot run tasks; waits while it starts.
@@ -202,6 +211,7 @@ package actor EngineLink {
             finding.features = proxy.features
             let engine = try await EngineClient.connect(http, node)
             finding.version = engine.description.engine?.version ?? ""
+            finding.hasAuthorizationPlugin = !engine.settings.authorizationPlugins.isEmpty
         } catch {
             finding.problem = "\(error)"
             if case .inSwarm = error { finding.isInSwarm = true }

@@ -1,3 +1,4 @@
+package import NodeRuntime
 package import DockerWire
 package import HTTPAPI
 import LinuxSystem
@@ -28,6 +29,17 @@ package struct EngineAccess: Sendable {
         if peer.groupID == group || Self.groups(of: peer.processID).contains(group) { return }
         throw Self.refusal(
             "use it as root, or as a member of the group that owns \(socketPath) (\(group))"
+        )
+    }
+
+    /// Why a user may not use the socket at all: it would be a way around the engine's authorization plugin.
+    package func refusal(of peer: APIPeer?, beside engine: EngineLink) async -> APIResponse? {
+        guard peer?.userID != 0, peer?.userID != Host.userID, await engine.hasAuthorizationPlugin()
+        else { return nil }
+        return .failure(
+            403,
+            "permission denied: the engine has an authorization plugin, which does not see Waggle's requests; "
+                + "use it as root, or set api.group to a group that may do everything"
         )
     }
 

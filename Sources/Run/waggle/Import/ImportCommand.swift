@@ -32,7 +32,7 @@ struct ImportCommand: ParsableCommand {
         @Argument(help: "File to create.") var file: String
         @Option(
             help: ArgumentHelp(
-                "File with the key to encrypt with; create one with 'head -c 32 /dev/urandom > FILE'.",
+                "File with the key to encrypt with; create one with '(umask 077; head -c 32 /dev/urandom > FILE)'.",
                 valueName: "file"
             )
         )
