@@ -340,7 +340,7 @@ final class StackTests {
             "Id": "sha256:1", "RepoDigests": ["app@sha256:2"],
             "Config": ["Volumes": ["/var/db/": [:]]],
         ]
-        around.pullable = ["app:1"]
+        around.registries.pullable = ["app:1"]
         let first = stack.text()
         // Users' data is under this name.
         let volume: JSONValue = "shop_db-var-db-dbb18a6e.{{.Task.Slot}}"

@@ -90,6 +90,7 @@ struct ConfigurationPrecedenceTests {
                 "WAGGLE_GOSSIP_JOIN": "10.0.0.2,10.0.0.3:3",
                 "WAGGLE_GOSSIP_PROFILE": "local",
                 "WAGGLE_GOSSIP_DELEGATE": "serf",
+                "WAGGLE_GOSSIP_INSECURE": "true", "WAGGLE_OVERLAY_ENCRYPTED": "false",
                 "WAGGLE_GOSSIP_KEYS": "AAAAAAAAAAAAAAAAAAAAAA==",
                 "WAGGLE_CLUSTER_LISTEN": "10.0.0.1:4",
                 "WAGGLE_CLUSTER_ADVERTISE": "10.0.0.1:5",

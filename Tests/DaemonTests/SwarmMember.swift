@@ -1,3 +1,4 @@
+import Synchronization
 import Base
 import Configuration
 import Gossip
@@ -19,7 +20,8 @@ final class SwarmMember: Sendable {
 
     let address: IPAddress
     let port: UInt16
-    let gossip: GossipControl
+    private let control: Mutex<GossipControl>
+    var gossip: GossipControl { control.withLock { $0 } }
     let loop: ControlLoop
     let peers = Watched<Peers>([:])
     private let folder: Folder
@@ -37,7 +39,7 @@ final class SwarmMember: Sendable {
         loop = try await ControlLoop.start {
             try ControlState.start(settings, inherited: [], logger: logger)
         }
-        gossip = GossipControl(loop: loop, logger: logger)
+        control = Mutex(GossipControl(settings, loop: loop, logger: logger))
         try await loop.perform { [peers] in $0.gossip.readers.peers = peers.publish }
         try await gossip.begin()
     }
@@ -58,6 +60,8 @@ final class SwarmMember: Sendable {
     /// Starts gossip again as a daemon with running containers does; returns its backends.
     func restart(seeds: [IPAddress]) async throws -> Watched<Backends> {
         await gossip.end(isLeaving: false)
+        let next = await GossipControl(gossip.configuration, loop: loop, logger: gossip.logger)
+        control.withLock { $0 = next }
         let board = Watched<Backends>([:])
         try await loop.perform { state in
             state.endGossip()

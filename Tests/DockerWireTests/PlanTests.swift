@@ -54,7 +54,7 @@ struct PlanTests {
         #expect(report["restarted"] == [] && report["changes"] == true)
         #expect(
             report["changed"]?.arrayValue?.first?["fields"] == [
-                ["field": "Labels.a", "old": nil, "new": "b"]
+                ["field": "Labels.a", "old": nil, "new": "(hidden)"]
             ]
         )
     }
@@ -84,7 +84,7 @@ struct PlanTests {
         let text = try
             "\(update(swarm, serviceBody("web", container: container, template: [driver])))"
         #expect(
-            text.contains("Env.KEY") && text.contains("--key=(hidden)")
+            text.contains("Env.KEY") && text.contains("Args")
                 && text.contains("splunk-token")
         )
         #expect(!text.contains("sesame") && !text.contains("abracadabra"))

@@ -40,7 +40,7 @@ struct EarlierStateTests {
         }
     }
 
-    @Test("stored checks and drains stay, and a stored join is carried out")
+    @Test("stored checks and drains stay, and a stored join is carried out once the node has a key")
     func checksAndJoin() async throws {
         let text = #"{"engine": null, "gossip": {"bind": "127.77.0.19:7946"}}"#
         try await withNode(.init(configuration: text, hasGossip: true)) { seed in
@@ -52,8 +52,33 @@ struct EarlierStateTests {
                 #expect(checks == ["http:8080/health", "tcp:8080"])
                 let rows = try await node.require("endpoint ls").split(separator: "\n")
                 #expect(rows.filter { $0.contains("drained") }.map { $0.prefix(4) } == ["api2"])
+                #expect(
+                    try await node.look("status")["problems"].texts.contains {
+                        $0.contains("has no key")
+                    }
+                )
+                for member in [seed, node] {
+                    try await member.require(
+                        "keys add \(try member.folder.write("key", DaemonCluster.key))"
+                    )
+                }
                 #expect(try await eventually { try await seed.look("members").list.count == 2 })
             }
+        }
+    }
+
+    @Test("a join keeps its own key until it leaves")
+    func joinWithKey() async throws {
+        try await withNode(isUp: false) { node in
+            let fixture = Repository.root.appending(path: "fixtures/state/23").path
+            try FileManager.default.copyItem(atPath: fixture, toPath: node.stateDirectory)
+            try await node.up()
+            #expect(
+                try await node.look("join-token")["token"].text
+                    == "WGLTKN-1-746865206b6579206f66207465737473"
+            )
+            try await node.require("leave")
+            #expect(try await node.look("keys ls").list.isEmpty)
         }
     }
 

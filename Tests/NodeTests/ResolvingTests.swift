@@ -40,7 +40,10 @@ struct ResolvingTests {
         }
         try await withNode(start(1)) { one in
             try await withNode(start(2)) { two async throws in
-                try await two.require("join 127.77.18.1")
+                try await one.require("join 127.77.18.1")
+                try await two.require(
+                    "join --token \(try await one.look("join-token")["token"].text) 127.77.18.1"
+                )
                 for (slot, node) in [(1, one), (2, two)] {
                     try await node.require(Self.sandbox)
                     try await node.require(

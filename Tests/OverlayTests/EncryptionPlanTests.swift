@@ -89,6 +89,15 @@ struct EncryptionPlanTests {
         var tables = try tables()
         tables.encryption = nil
         #expect(
+            OverlayPlan(from: KernelView(), to: tables).problems == [],
+            "a single node needs none"
+        )
+        let peer = OverlayPeer(
+            address: IPv4Address(10, 0, 1, 6),
+            node: .v4(IPv4Address(192, 0, 2, 2))
+        )
+        tables.peers[try #require(OverlayID("vault"))] = [try #require(peer)]
+        #expect(
             OverlayPlan(from: KernelView(), to: tables).problems.map(\.subject) == [.encryption]
         )
         for case .addTunnel in operations(KernelView(), tables).map(\.action) {

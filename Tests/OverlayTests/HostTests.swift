@@ -219,4 +219,39 @@ struct HostTests {
             AddressPools.gatewaySubnet(besides: [former], former: former) == CIDR("172.18.0.0/16")
         )
     }
+
+    @Test("ufw's rules are repeated up to the last that closes, and only while it has one")
+    func ufw() throws {
+        func loaded(
+            _ rules: [String],
+            from old: KernelView = KernelView()
+        ) -> (KernelView, UFWRules?) {
+            var view = old
+            view.forwardFilter = ForwardFilter(
+                listing: rules.map { "-A ufw-user-input \($0)" }.joined(separator: "\n")
+            )
+            for step in OverlayPlan(from: view, to: Self.member).steps {
+                for operation in step.operations { view.apply(operation) }
+            }
+            guard case .loaded(.ufw(let table))? = view.rules[.ufw] else { return (view, nil) }
+            return (view, table)
+        }
+        let allow =
+            #"-s 10.0.0.0/8 -p tcp -m multiport --dports 80,443 -m comment --comment "\'dapp_WWW%20Full\'" -j ACCEPT"#
+        let (view, table) = loaded([
+            allow, "-p esp -j DROP", "-p udp -m udp --dport 99 -j ufw-user-logging-input",
+            "-d 192.0.2.1/32 -i eth+ -p tcp -m multiport --dports 80,90:95 -j REJECT --reject-with tcp-reset",
+            allow,
+        ])
+        let rules = try #require(table).rules
+        #expect(
+            rules.map(\.verdict) == [.allow, .reject]
+                && rules.map(\.ports) == [[80...80, 443...443], [80...80, 90...95]]
+        )
+        #expect(
+            rules[0].source == CIDR("10.0.0.0/8") && rules[1].destination == CIDR("192.0.2.1/32")
+                && rules[1].interface == "eth+"
+        )
+        #expect(loaded([allow], from: view).1 == nil)
+    }
 }

@@ -118,7 +118,9 @@ struct GossipClusterTests {
             _ = try await run(words + ["dev", "lo"])
             try await withNode(start) { stranger in
                 let outcome = try await stranger.waggle("join \(DaemonCluster.address(1))")
-                #expect(outcome.status == 1 && outcome.error.contains("with the same keys"))
+                #expect(
+                    outcome.status == 1 && outcome.error.contains("most likely has another key")
+                )
                 #expect(try await stranger.look("members").list.count == 1)
             }
             #expect(try await cluster.sees(0, ["n0 alive", "n1 alive"]))

@@ -43,7 +43,7 @@ struct ReachingTests {
 
     private static func start(_ space: Namespace, _ name: String, _ gossip: String) -> Node.Start {
         var start = Node.Start(
-            configuration: #"{"gossip": {"profile": "local", \#(gossip)}}"#,
+            configuration: #"{"gossip": {"profile": "local", "insecure": true, \#(gossip)}}"#,
             prefix: space.inside
         )
         start.hasGossip = true

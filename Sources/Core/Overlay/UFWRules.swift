@@ -70,7 +70,8 @@ package struct UFWRules: Hashable, Sendable {
         let all = (chains["ufw-user-input"] ?? []).compactMap(Rule.init)
         guard let last = all.lastIndex(where: { $0.verdict != .allow }) else { return nil }
         rules = Array(all[...last])
-        // Docker names the bridge of a network `br-` and twelve digits. Unordered: the result is sorted.
+        // Docker names the bridge of a network `br-` and twelve digits.
+        // Unordered: the result is sorted.
         let docker = chains.values.joined().flatMap { $0.split(separator: " ") }.filter {
             $0.hasPrefix("br-") && $0.utf8.count == 15 && $0.dropFirst(3).allSatisfy(\.isHexDigit)
         }

@@ -5,6 +5,9 @@ package struct DaemonCluster: Sendable {
     package let space: Namespace
     package let nodes: [Node]
 
+    /// The key of a cluster for which a test names none.
+    package static let key = "dGhlIGtleSBvZiB0ZXN0cw=="
+
     package static func address(_ index: Int) -> String { "10.99.0.\(index + 1)" }
 
     /// The configuration of the node at `index`, which joins the first one.
@@ -16,7 +19,7 @@ package struct DaemonCluster: Sendable {
         more: String = ""
     ) -> String {
         let join = index == 0 ? "" : "\"\(address(0))\""
-        let list = keys.map { "\"\($0)\"" }.joined(separator: ", ")
+        let list = (keys.isEmpty ? [key] : keys).map { "\"\($0)\"" }.joined(separator: ", ")
         return """
             {"node": {"name": "n\(index)"}, "gossip": {"bind": "\(address(index)):7946",
               "join": [\(join)], "profile": "local", "keys": [\(list)]\(more)}}

@@ -48,10 +48,8 @@ package struct Surroundings: Sendable {
     package var paths: [String: Path] = [:]
     /// Nil if they were not read.
     package var variables: [String: String]?
-    /// The names of the images that other nodes can pull.
-    package var pullable: Set<String> = []
-    /// What their registries have said without a login, by the references with digests.
-    package var access: [String: RegistryAccess] = [:]
+    /// The names of the images that registries have, and by their digests what those say without a login.
+    package var registries = (pullable: Set<String>(), access: [String: RegistryAccess]())
 
     // As Docker's API describes them.
     package var images: [String: JSONValue] = [:]

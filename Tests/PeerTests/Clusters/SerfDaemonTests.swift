@@ -57,6 +57,7 @@ struct SerfDaemonTests {
             start.environment = [
                 "WAGGLE_GOSSIP_BIND": "127.0.0.2:7946", "WAGGLE_GOSSIP_JOIN": "127.0.0.1:7946",
                 "WAGGLE_GOSSIP_DELEGATE": "serf", "WAGGLE_GOSSIP_PROFILE": "local",
+                "WAGGLE_GOSSIP_INSECURE": "true",
             ]
             try await withNode(start) { node in
                 for member in ["n1", "s1", "s2"] {

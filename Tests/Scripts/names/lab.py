@@ -104,7 +104,7 @@ class Node:
             "api": {"socket": str(work / f"{number}.sock"), "group": None},
             "engine": None,
             "metrics": {"listen": None},
-            "gossip": {"bind": f"{self.address}:7946", "profile": "local"},
+            "gossip": {"bind": f"{self.address}:7946", "profile": "local", "keys": ["dGhlIGtleSBvZiB0ZXN0cw=="]},
             "dns": {"upstreams": ["192.0.2.53"]},
             "sandboxes": [
                 {"name": "probe", "listen": f"{self.address}:5300", "networks": ["lab.test"], "allow": ["192.0.2.0/24"]}

@@ -80,9 +80,9 @@ check() {
     echo "ok $SECONDS s: $1"
 }
 
-# The same for a command that succeeds within two minutes.
+# The same for a command that succeeds within two minutes, or PATIENCE seconds.
 eventually() {
-    local end=$((SECONDS + 120)) soon=$((SECONDS + 5))
+    local end=$((SECONDS + ${PATIENCE:-120})) soon=$((SECONDS + 5))
     until "${@:2}" > "$work/output" 2>&1; do
         [ "$SECONDS" -lt "$end" ] || give_up "$1"
         # Each look takes processor time from the nodes.

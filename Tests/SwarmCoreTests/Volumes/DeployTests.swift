@@ -43,22 +43,12 @@ struct DeployTests {
         let (steps, outcome) = run { _, _ in
             .planned(DeployCheck.Findings(refusals: ["no"]), unplaced: [:])
         }
-        #expect(steps == [.plan(withLogin: true)] && outcome == .refused(["no"]))
-    }
-
-    @Test("with a locked credential store, it writes without a login")
-    func locked() {
-        let (steps, outcome) = run { step, _ in
-            step == .plan(withLogin: true) ? .failed(.init(.lockedLogin, "locked")) : nil
-        }
-        #expect(
-            steps.contains(.write(without: [], withLogin: false)) && outcome == .deployed(running)
-        )
+        #expect(steps == [.plan] && outcome == .refused(["no"]))
     }
 
     @Test("an outdated write is tried five times, and never counts as complete")
     func outdated() {
-        let write = Deploy.Step.write(without: [], withLogin: true)
+        let write = Deploy.Step.write(without: [])
         let (steps, outcome) = run { step, _ in
             step == write ? .failed(.init(.outdated, "late")) : nil
         }

@@ -85,7 +85,7 @@ struct ProjectDeploy: Sendable {
         }
         // That may have taken long.
         let now = try await Surroundings(daemon, folder: around.folder)
-        (around.services, around.networks, around.containers, around.pullable) = (
+        (around.services, around.networks, around.containers, around.registries.pullable) = (
             now.services, now.networks, now.containers, []
         )
         try await around.read(for: project, daemon)
@@ -110,7 +110,8 @@ struct ProjectDeploy: Sendable {
                 || ["unauthorized", "denied", "no basic auth credentials"].contains(
                     where: text.contains
                 )
-            around.access[image] = response?.status == 200 ? .open : isRefused ? .login : .unknown
+            around.registries.access[image] =
+                response?.status == 200 ? .open : isRefused ? .login : .unknown
         }
     }
 

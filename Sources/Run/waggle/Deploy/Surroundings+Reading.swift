@@ -77,7 +77,7 @@ extension Surroundings {
         for (name, read) in zip(project.images, reads) {
             let (image, isPullable) = try await read.value
             images[name] = image
-            if isPullable { pullable.insert(name) }
+            if isPullable { registries.pullable.insert(name) }
         }
     }
 }

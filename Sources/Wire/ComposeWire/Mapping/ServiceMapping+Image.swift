@@ -59,7 +59,10 @@ extension ServiceMapping {
         let known = old.flatMap {
             $0.container["Image"].text == image ? $0.label(ServiceLabel.projectAccess) : nil
         }
-        set(label: ServiceLabel.projectAccess, to: around.access[image]?.rawValue ?? known)
+        set(
+            label: ServiceLabel.projectAccess,
+            to: around.registries.access[image]?.rawValue ?? known
+        )
         if known.flatMap(RegistryAccess.init) ?? .unknown == .unknown {
             summary.unaskedImage = image
         }
@@ -125,7 +128,8 @@ extension ServiceMapping {
         let digest = image["RepoDigests"].texts.map(ImageName.init).first {
             $0.repository == wanted.repository
         }?.digest
-        if let digest, mayPull && around.pullable.contains(imageName) || policy == "pull" {
+        if let digest, mayPull && around.registries.pullable.contains(imageName) || policy == "pull"
+        {
             json["image"] = .string("\(imageName)@\(digest)")
         } else {
             set(label: ServiceLabel.image, to: policy ?? "local")

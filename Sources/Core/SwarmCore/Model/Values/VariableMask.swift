@@ -80,7 +80,7 @@ extension TaskSpec {
             container.command, container.arguments, container.groups, container.hosts,
             container.capabilitiesAdded, container.capabilitiesDropped,
             container.healthCheck?.test ?? [], container.dns?.options ?? [],
-            container.dns?.search ?? [],
+            container.dns?.search ?? [], container.dns?.nameservers ?? [],
             [container.directory, container.user, container.hostname, container.stopSignal],
             container.mounts.compactMap { $0.tmpfs?.options },
             maps.flatMap { $0.entries.map(\.value) },

@@ -3,14 +3,8 @@
 # and nft on node1. What the machine and the swarm need keeps working.
 declare root work
 
-# The firewalls run in a tree of their own, with a copy of its /etc.
-tree=$root/.build-tools/firewalls/tree
-cp -a "$tree/etc" "$work/etc"
-mount --bind "$work/etc" "$tree/etc"
-for folder in run tmp var/log; do mount -t tmpfs none "$tree/$folder"; done
-for folder in dev proc; do mount --rbind "/$folder" "$tree/$folder"; done
-node1=(nsenter --net=/run/netns/node1)
-shell=("${node1[@]}" chroot "$tree" bash -ec)
+# shellcheck source=tree.sh
+source tree.sh
 # The node has no systemd, whose part in the recipes is to load this file.
 recipe() {
     "${shell[@]}" "systemctl() { [ \$1 = enable ] || nft -f /etc/nftables.conf; }

@@ -23,7 +23,8 @@ is_back_at() {
 }
 waits_for() { eventually "the doctor says that gossip waits" refuses "gossip waits for $1" waggle_on 2 doctor; }
 
-for n in 1 2; do check "node$n joins" waggle_on "$n" join 100.64.0.1; done
+check "node1 joins" waggle_on 1 join 100.64.0.1
+check "node2 joins" waggle_on 2 join --token "$(waggle_on 1 join-token -q)" 100.64.0.1
 waggle_on 1 sandbox add probe --listen 127.0.0.1:5300 --network lab.test > /dev/null
 waggle_on 2 endpoint add --network lab.test --name cache --ip 192.0.2.11 > /dev/null
 is_back_at 100.64.0.2

@@ -21,6 +21,12 @@ done
 has_working_endpoint() { [ "$(at 4 dig +short -p 5300 @127.0.0.1 api)" = 192.0.2.1 ]; }
 eventually "only the working endpoint is answered" has_working_endpoint
 
+head -c 32 /dev/urandom | base64 > "$work/gossip.key"
+check "node4 gets a key while it runs 0.4.0" waggle_on 4 keys add "$work/gossip.key"
+eventually "node5's names are missing" not has_working_endpoint
+check "node5 gets it too" waggle_on 5 keys add "$work/gossip.key"
+PATIENCE=30 eventually "they are back within 30 s" has_working_endpoint
+
 engine() { docker -H "unix://$work/$1/engine/engine.sock" "${@:2}"; }
 containers() { for n in 1 2 3; do engine "$n" ps -f name=shop_ "$@" --format '{{.ID}} {{.State}}'; done; }
 web() { engine 1 exec "$(engine 1 ps -qf name=shop_web)" "$@"; }
