@@ -181,7 +181,7 @@ package struct Membership: ~Copyable, Engine {
         case .reached(let address): execute(table.relocate(to: address), at: now)
         case .update(let meta): execute(table.update(meta: meta), at: now)
         case .leave: leave(at: now)
-        case .forget(let node): forget(node, at: now)
+        case .forget(let node): forget(node, tellsAll: true, at: now)
         }
     }
 
@@ -381,14 +381,21 @@ package struct Membership: ~Copyable, Engine {
     package var lostNodes: [NodeName] { lost.map(\.node) }
 
     /// Removes a dead member, and tells the others, who do the same and pass it on.
-    mutating func forget(_ node: NodeName, at now: Moment) {
+    ///
+    /// `tellsAll`: directly too, since a small cluster may spend the broadcast on other dead members.
+    mutating func forget(_ node: NodeName, tellsAll: Bool = false, at now: Moment) {
         let member = table[node]
         guard member?.isPresent != true,
             let incarnation = member?.incarnation
                 ?? lost.last(where: { $0.node == node })?.incarnation
         else { return }
         lost.removeAll { $0.node == node }
-        queueBroadcast(.dead(Dead(node: node, incarnation: incarnation, accuser: node)), at: now)
+        let leave = Dead(node: node, incarnation: incarnation, accuser: node)
+        queueBroadcast(.dead(leave), at: now)
+        for name in tellsAll ? table.names : [] where name != own {
+            guard let other = table[name], other.isPresent, let peer = other.peer else { continue }
+            sendAlone([.dead(leave)], to: peer, takesChecksum: other.takesChecksum)
+        }
         if member?.state != .left { put(.event(.left(node))) }
         guard table.forget(node) else { return }
         order.removeAll { $0 == node }
