@@ -1,3 +1,5 @@
+import Base
+
 /// The tables of all networks, by place, and the table of the zone files.
 ///
 /// Copies share everything that has not changed. Views refer to networks by place, so a change of
@@ -9,6 +11,8 @@ package struct NameTables: Sendable {
     private var freePlaces: [Int]
     /// The places of the tables that a live member has not sent yet; usually none.
     var missing: [Int] = []
+    /// For those places, the names whose addresses are spread over the nodes: services in DNSRR mode.
+    var partial: [Int: [DomainName]] = [:]
 
     init(zone: NetworkTable) {
         self.zone = zone

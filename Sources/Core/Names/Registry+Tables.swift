@@ -88,12 +88,21 @@ extension Registry {
     }
 
     /// Notes the networks in which other nodes may have names that this one has not learned yet.
-    mutating func note(missing: Set<DomainName>) -> Effect {
+    ///
+    /// `isBrief`: their tables are on the way, so part of a service's addresses is not worth an answer.
+    mutating func note(missing: Set<DomainName>, isBrief: Bool) -> Effect {
         var effect = Effect()
         let places = missing.compactMap { networks[$0]?.table }.sorted()
-        if places == tables.missing { return effect }
-        let changed = Set(places).symmetricDifference(tables.missing)
-        tables.missing = places
+        var partial: [Int: [DomainName]] = [:]
+        for network in isBrief ? missing.sorted() : [] {
+            guard let place = networks[network]?.table else { continue }
+            let names = directory(of: network).services.filter { $0.vip == nil && !$0.isSingle }
+                .flatMap { [$0.name] + $0.aliases }
+            partial[place] = names + names.compactMap { try? DomainName($0, under: network) }
+        }
+        if places == tables.missing, partial == tables.partial { return effect }
+        let changed = Set(places + tables.missing)
+        (tables.missing, tables.partial) = (places, partial)
         // Unordered: the result is a set.
         effect.networks = Set(networks.filter { changed.contains($0.value.table) }.keys)
         return effect

@@ -128,29 +128,6 @@ extension View {
         )
     }
 
-    /// Whether a table that is still on its way could change a verdict; a client would believe a denial.
-    @inline(never)
-    private func doubts(
-        _ verdict: Verdict,
-        _ key: borrowing NameKey,
-        _ type: RecordType,
-        _ tables: NameTables
-    ) -> Bool {
-        guard networks.contains(where: { tables.missing.contains($0.table) }) else { return false }
-        if isTasksLabel(key), network(ofTasks: key) != nil { return true }
-        switch verdict {
-        case .nxDomain(let absence): if case .network = absence.authority { return true }
-        case .noData(.network): return type == .a || type == .srv
-        case .forward: break
-        default: return false
-        }
-        for index in networks.indices where key.labels(before: networks[index].name.bytes) ?? 0 > 0
-        {
-            return true
-        }
-        return key.labelCount == 1
-    }
-
     private func search<Trace: SearchTrace>(
         _ key: borrowing NameKey,
         _ type: RecordType,
@@ -359,7 +336,7 @@ extension View {
     }
 
     /// The network that answers for `tasks.NAME`; nil for an ordinary name (decision 0003).
-    private func network(ofTasks key: borrowing NameKey) -> Int? {
+    func network(ofTasks key: borrowing NameKey) -> Int? {
         if key.labelCount == 2 { return networks.isEmpty || SpecialNames.isPublic(key) ? nil : 0 }
         for index in networks.indices where key.labels(before: networks[index].name.bytes) ?? 0 > 1
         {
@@ -485,7 +462,7 @@ extension View {
         key.byte(0) == 2 && key.byte(1) == 0x6e && key.byte(2) == 0x73
     }
 
-    private func isTasksLabel(_ key: borrowing NameKey) -> Bool {
+    func isTasksLabel(_ key: borrowing NameKey) -> Bool {
         let tasks: InlineArray<6, UInt8> = [5, 0x74, 0x61, 0x73, 0x6b, 0x73]
         for index in 0..<6 where key.byte(index) != tasks[index] { return false }
         return true

@@ -5,6 +5,8 @@ import Names
 
 /// A container with an address on one network.
 struct SyncTask: Hashable {
+    /// The service that has no virtual IP.
+    static let inRoundRobin = 9
     let number: Int
     let network: Int
     /// Nil for a container outside of services.
@@ -20,9 +22,8 @@ struct SyncTask: Hashable {
         )
     }
     var vip: IPv4Address? {
-        service.map {
-            IPv4Address(UInt8(10 + network / 256), UInt8(network % 256), 0, UInt8(100 + $0))
-        }
+        guard let service, service != Self.inRoundRobin else { return nil }
+        return IPv4Address(UInt8(10 + network / 256), UInt8(network % 256), 0, UInt8(100 + service))
     }
 
     var endpoint: Endpoint {

@@ -107,15 +107,22 @@ struct TableSyncTests {
         for seed in Self.seeds(6) {
             let world = swarm(seed)
             let (machine, name) = (world.machines[0], world.machines[1].tasks[1].id)
+            for one in world.machines {
+                world.addTask(to: one, network: 1, service: SyncTask.inRoundRobin)
+            }
+            world.advance(milliseconds: 3_000)
             world.stop(machine)
             world.streamLoss = 100
             world.start(machine)
+            let service = DeclaredService(id: "", name: SyncTask.name("web9"))
+            _ = machine.daemon?.registry.declare([SyncWorld.names[1]: [service]])
             for step in 0..<200 {
                 if step == 100 { world.streamLoss = 0 }
                 world.advance(milliseconds: 100)
                 // Until then, queries wait in their sockets.
                 if step < 40, machine.daemon?.sync.hasCaughtUp == false { continue }
                 #expect([.failure, .addresses(1)].contains(world.ask(name, on: machine, 1)))
+                #expect([.failure, .addresses(3)].contains(world.ask("web9", on: machine, 1)))
                 #expect(
                     [.failure, .addresses(3)].contains(world.ask("tasks.web0", on: machine, 1))
                 )

@@ -154,16 +154,20 @@ package struct TableSync: ~Copyable {
         showBackends(of: registry)
         // Unordered: the result is a set.
         let missing = Set(tables.values.lazy.filter { $0.progress != .complete }.compactMap(\.name))
-        turn.effect.merge(registry.note(missing: !missing.isEmpty && hasLiveMembers ? missing : []))
+        let owed = !missing.isEmpty && hasLiveMembers ? missing : []
+        turn.effect.merge(registry.note(missing: owed, isBrief: awaitsMembers))
         if turn.effect.isVisible { put(.names(turn.effect)) }
         turn = Turn()
     }
 
     /// Whether gossip has other members, may still find them, or fails to reach nodes that a leader calls ready.
     private var hasLiveMembers: Bool {
-        members.hasCompany || faults.isLockedOut
-            || run?.expectsOthers == true && shown.patientUntil != nil
+        awaitsMembers || faults.isLockedOut
             || !swarm.isIsolated && swarm.trustedNodes.contains { $0 != swarm.tunnel }
+    }
+
+    private var awaitsMembers: Bool {
+        members.hasCompany || run?.expectsOthers == true && shown.patientUntil != nil
     }
 
     // MARK: Runs
