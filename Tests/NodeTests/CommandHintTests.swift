@@ -9,7 +9,7 @@ struct CommandHintTests {
             "stauts": "waggle status", "version": "waggle --version",
             "service ls": "docker service ls", "compose up -d": "waggle deploy",
             "volume mvoe db.1 b": "waggle volume move", "volume create a": "docker volume create",
-            "join --token x a:2377": "docker swarm join",
+            "join --token SWMTKN-1-x a:2377": "docker swarm join",
         ]
     )
     func meant(typed: String, meant: String) async throws {

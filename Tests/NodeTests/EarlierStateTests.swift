@@ -78,7 +78,7 @@ struct EarlierStateTests {
                     == "WGLTKN-1-746865206b6579206f66207465737473"
             )
             try await node.require("leave")
-            #expect(try await node.look("keys ls").list.isEmpty)
+            #expect(try await node.look("keys").list.isEmpty)
         }
     }
 

@@ -15,6 +15,7 @@ enum SessionSamples {
         join.token = "SWMTKN-1-a-b"
         join.availability = .drain
         join.family = "IPv6"
+        join.encryptionProblem = "install wireguard-tools"
         var hello = Hello()
         hello.address = "10.0.0.2"
         hello.level = .current

@@ -12,7 +12,7 @@ enum Rooms {
         "Gossip": [],
         "Names": ["Gossip"],
         "Overlay": [],
-        "Node": ["Names", "Overlay", "Raft", "SwarmCore"],
+        "Node": ["Gossip", "Names", "Overlay", "Raft", "SwarmCore"],
         // Wire
         "DNSWire": [],
         "GossipWire": ["Gossip", "JSONWire"],

@@ -93,7 +93,7 @@ extension SwarmWorld {
         case .takeOver(let takeOver):
             begin(takeOver.change(to: node, id: generator.next()), deploy, then: then)
         case .remove(let names): send(removals(of: names), deploy, then: then)
-        case .write(let busy, _):
+        case .write(let busy):
             write(deploy.specs.filter { !busy.contains($0.annotations.name) }, deploy, then: then)
         case .finish(let end): send(state.commands(toFinish: end), deploy, then: then)
         case .watch:
