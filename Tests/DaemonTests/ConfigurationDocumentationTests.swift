@@ -21,7 +21,7 @@ struct ConfigurationDocumentationTests {
 
     @Test("every key in the table is accepted in the file")
     func keys() {
-        #expect(Self.rows.count == 43)
+        #expect(Self.rows.count == 45)
         for row in Self.rows {
             let document = row.key.split(separator: ".").reversed().reduce("\"?\"") { inner, word in
                 "{\"\(word)\": \(inner)}"

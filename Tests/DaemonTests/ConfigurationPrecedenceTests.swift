@@ -192,7 +192,7 @@ struct ConfigurationPrecedenceTests {
             ),
             (
                 "WAGGLE_GOSSIP", "null",
-                "unknown variable; expected one of WAGGLE_GOSSIP_BIND, WAGGLE_GOSSIP_ADVERTISE, WAGGLE_GOSSIP_JOIN, WAGGLE_GOSSIP_LOOPBACK_PORT, WAGGLE_GOSSIP_PROFILE, WAGGLE_GOSSIP_DELEGATE, WAGGLE_GOSSIP_KEYS"
+                "unknown variable; expected one of WAGGLE_GOSSIP_BIND, WAGGLE_GOSSIP_ADVERTISE, WAGGLE_GOSSIP_JOIN, WAGGLE_GOSSIP_LOOPBACK_PORT, WAGGLE_GOSSIP_PROFILE, WAGGLE_GOSSIP_DELEGATE, WAGGLE_GOSSIP_KEYS, WAGGLE_GOSSIP_INSECURE"
             ),
             ("WAGGLE_SANDBOXES", "[]", "unknown variable; no variable is allowed here"),
         ]

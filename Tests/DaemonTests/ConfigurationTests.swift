@@ -458,7 +458,7 @@ struct ConfigurationFileTests {
         #expect(
             changed.keysAwaitingRestart(running: running) == [
                 "dns.threads", "gossip.bind", "gossip.profile", "gossip.delegate",
-                "gossip.keys",
+                "gossip.keys", "gossip.insecure",
             ]
         )
     }

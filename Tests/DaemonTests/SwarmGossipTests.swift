@@ -156,8 +156,7 @@ struct SwarmGossipTests {
                         .contains("\(two.address):\(two.port)") == true
                 }
             )
-            await one.gossip.end(isLeaving: false)
-            try await one.enter(swarmKeys())
+            _ = try await one.restart(seeds: [])
             #expect(try await eventually(within: 3) { try await one.others() == ["db"] })
             #expect(try await two.sees(["web"]))
         }
@@ -290,9 +289,8 @@ struct SwarmGossipTests {
             try await one.add("web", at: 2)
             try await two.add("db", at: 3)
             #expect(try await one.sees(["db"]))
-            let service = try #require(one.gossip.service)
             for route in [GossipRoute.leave, .addKey(""), .useKey("1")] {
-                #expect(await service.answer(route, index: 0).status == 409)
+                #expect(try await one.gossip.answer(route, index: 0).status == 409)
             }
             await one.gossip.leave()
             #expect(try await two.sees([]))

@@ -41,7 +41,8 @@ struct SwarmImportTests {
             try await session.done("swarm init --advertise-addr 127.0.0.1")
             let create = ["import", "create", file, "--secrets", folder.path]
             let first = try await session.node.waggle(create)
-            #expect(first.lines.count == 5, "\(first)")
+            // Docker's ingress network is not encrypted, and stays so.
+            #expect(first.lines.count == 6, "\(first)")
             #expect(first.lines.allSatisfy { $0.hasSuffix(": created") }, "\(first)")
             #expect(await session.runs("web", 2, image: "box:1"))
             #expect(await session.runs("agent", 1, image: "box:1"))

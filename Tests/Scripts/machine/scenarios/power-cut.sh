@@ -6,7 +6,7 @@ boot 1 2
 install_package 1 2
 for n in 1 2; do
     check "node$n has ufw with the manual's rules" on "$n" '
-        ufw allow 22/tcp && ufw allow 2377/tcp && ufw allow 7946 && ufw allow 4789/udp && ufw --force enable'
+        ufw allow 22/tcp && ufw allow 2377/tcp && ufw allow 7946 && ufw allow 4788:4789/udp && ufw --force enable'
 done
 make_swarm 1 2
 check "a service with a secret runs on node2" on 1 '

@@ -99,7 +99,7 @@ for round in $(seq 40); do
     { lists '1 2 3' && lists 3 db; } > "$work/output" || give_up "a daemon that restarts stays listed"
     sleep 0.2
 done
-at 1 nft 'add table ip cut; add chain ip cut in { type filter hook prerouting priority -400; udp dport 4789 drop; }'
+at 1 nft 'add table ip cut; add chain ip cut in { type filter hook prerouting priority -400; udp dport 4788 drop; }'
 eventually "node1 finds that it reaches no task" prints 'path to node3 is broken' sh -c 'docker info 2>&1'
 begun=${EPOCHREALTIME/./}
 eventually "and is left out" lists '2 3'

@@ -56,7 +56,10 @@ repair_rule() {
 spares_firewall() { check "$1" not grep -E 'firewall|gets no packets' <(waggle_on 1 doctor); }
 server=(--no-resolve-image --stop-signal KILL box:1 busybox httpd -f -h /etc)
 
-check "networks are created" eval 'docker network create -d overlay --subnet 10.5.0.0/24 shop && docker network create -d overlay --opt encrypted vault'
+# Some faults are planted in the packets of VXLAN.
+check "the mesh is in clear text" docker network rm ingress <<< y
+eventually "with a new ingress network" docker network create -d overlay --ingress --opt encrypted=false ingress
+check "networks are created" eval 'docker network create -d overlay --opt encrypted=false --subnet 10.5.0.0/24 shop && docker network create -d overlay --opt encrypted vault'
 check "a service runs on both nodes" docker service create -q --update-monitor 100ms --name web --mode global -p 8080:80 \
     --network shop --network vault --hostname '{{.Node.Hostname}}' "${server[@]}"
 eventually "a healthy swarm has no finding" finds 1

@@ -32,7 +32,7 @@ check "node2 joins" "${join[@]}" --data-path-addr 2001:db8::22
 docker network create -d overlay --opt encrypted secret > /dev/null
 docker network create -d overlay --internal closed > /dev/null
 check "an IPv6 subnet gets a warning" prints 'fd00:7::/64 has no effect' curl -s --unix-socket "$work/1/waggle.sock" http://waggle/networks/create \
-    --json '{"Name": "plain", "Driver": "overlay", "IPAM": {"Config": [{"Subnet": "10.9.0.0/24"}, {"Subnet": "fd00:7::/64"}]}}'
+    --json '{"Name": "plain", "Driver": "overlay", "Options": {"encrypted": "false"}, "IPAM": {"Config": [{"Subnet": "10.9.0.0/24"}, {"Subnet": "fd00:7::/64"}]}}'
 create() {
     check "$1 is created" docker service create -d --no-resolve-image --stop-signal KILL --name "$1" ${INTERFACES:+"--label=waggle.interfaces=$INTERFACES"} \
         --constraint "node.hostname==node$2" "${@:3}" box:1 busybox httpd -f -h /

@@ -55,7 +55,7 @@ far=$(docker service ps -q fine-far)
 kill -STOP "$engine"
 plant 3 output 'udp dport 53 drop'
 fallocate -l 500M /run/state3/filler
-plant 2 input 'udp dport 4789 numgen random mod 10 < 3 drop'
+plant 2 input 'udp dport 4788 numgen random mod 10 < 3 drop'
 
 NODE=3 names "a dead upstream" 'upstream DNS server 192.0.2.254:53 does not answer'
 NODE=3 names "a hung engine" 'engine has not answered for 45 s'
