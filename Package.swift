@@ -281,7 +281,8 @@ let package = Package(
         run(
             "Routes",
             [
-                "Agent", "Base", "ClusterPort", "DataPlane", "DockerWire", "Gate", "HTTPAPI",
+                "Agent", "Base", "ClusterPort", "ClusterWire", "DataPlane", "DockerWire", "Gate",
+                "HTTPAPI",
                 "HTTPClient", "JSONWire", "LinuxSystem", "Manager", "Names", "Node", "NodeRuntime",
                 "NodeStore", "OpenSSL", "Overlay", "SwarmCore", "Tasks", "Transfers", "Waiting",
                 logging,

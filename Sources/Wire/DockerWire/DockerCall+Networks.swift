@@ -24,7 +24,11 @@ extension DockerCall {
         case ("DELETE", let name?, 1):
             guard isManager, let network = try removableNetwork(name) else { return .engine }
             try node.checkWriter()
-            return .propose([.removeNetwork(network.id)]) {
+            // `docker stack rm` removes the networks last.
+            let history = ProjectHistory(of: network.spec.annotations.stack, in: state)
+            return .propose(
+                [.removeNetwork(network.id)] + (history.services.isEmpty ? history.removals : [])
+            ) {
                 Self.reply($0, or: DockerReply(status: 204))
             }
         default: return .engine

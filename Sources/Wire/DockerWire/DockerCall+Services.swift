@@ -189,7 +189,7 @@ extension ServiceSpec {
             ? ["--force starts no run of a scheduled job; use 'waggle jobs run \(old.name)'"] : []
     }
 
-    fileprivate mutating func setRegistryAuth(_ auth: String?) {
+    mutating func setRegistryAuth(_ auth: String?) {
         guard var container = task.container else { return }
         container.registryAuth = auth
         task.runtime = .container(container)

@@ -80,14 +80,14 @@ extension ClusterState {
         files(file.kind).filter { $0.annotations.labels[FileRevisions.ownerLabel] == file.id }
     }
 
-    /// The revisions that no service has, goes back to in a rollback, or still has a task with.
+    /// The revisions that no service has, goes back to in any rollback, or still has a task with.
     func unusedRevisions(of file: ClusterFile) -> [ClusterFile] {
         let all = revisions(of: file)
         if all.isEmpty { return [] }
         let specs =
             allServices.flatMap { [$0.spec.task, $0.previousSpec?.task] }
             + allTasks.filter(\.isLive).map(\.template.value.spec)
-        let used = Set(specs.flatMap { $0?.fileIDs ?? [] })
+        let used = Set(specs.flatMap { $0?.fileIDs ?? [] } + releases.flatMap(\.files))
         return all.filter { !used.contains($0.id) }
     }
 
@@ -113,13 +113,34 @@ extension ClusterState {
         }
     }
 
+    /// The spec for a project's history, which holds no login and no revision of a secret.
+    package func forHistory(_ spec: ServiceSpec) -> ServiceSpec {
+        var spec = spec
+        spec.setRegistryAuth(nil)
+        spec.task = spec.task.replacingFiles { kind, id in
+            kind == .secret ? owner(ofRevision: id, kind) : nil
+        }
+        return spec
+    }
+
+    /// A spec of the history with the current content of its secrets.
+    package func fromHistory(_ spec: ServiceSpec) -> ServiceSpec {
+        var spec = spec
+        spec.task = spec.task.replacingFiles { kind, id in
+            kind == .secret ? file(kind, id: id).map(current) : nil
+        }
+        return spec
+    }
+
+    private func owner(ofRevision id: String, _ kind: ClusterFile.Kind) -> ClusterFile? {
+        file(kind, id: id)?.annotations.labels[FileRevisions.ownerLabel].flatMap {
+            file(kind, id: $0)
+        }
+    }
+
     /// The spec as its user wrote it.
     func shown(_ spec: TaskSpec) -> TaskSpec {
-        var spec = spec.replacingFiles { kind, id in
-            file(kind, id: id)?.annotations.labels[FileRevisions.ownerLabel].flatMap {
-                file(kind, id: $0)
-            }
-        }
+        var spec = spec.replacingFiles { owner(ofRevision: $1, $0) }
         let build = spec.container?.showsBuild == false ? [ServiceLabel.build] : []
         for label in [
             ServiceLabel.taskDevices, ServiceLabel.taskPorts, ServiceLabel.taskSecurity,

@@ -77,7 +77,9 @@ package struct SwarmEvent: Sendable {
             }
             self.init(step, "service", calendar, at: time)
         case .network(let step): self.init(step, "network", calendar, at: time)
-        case .secret(let step): self.init(step, "secret", calendar, at: time)
+        case .secret(let step):
+            guard (step.new ?? step.old)?.value.project == nil else { return nil }
+            self.init(step, "secret", calendar, at: time)
         case .config(let step): self.init(step, "config", calendar, at: time)
         case .cluster, .task, .home, .volume: return nil
         }

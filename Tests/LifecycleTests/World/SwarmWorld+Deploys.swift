@@ -87,7 +87,15 @@ extension SwarmWorld {
         }
         switch step {
         case .plan: plan(deploy, on: node, in: state, then: then)
-        case .createFolders, .confirm: then(.done)
+        case .createFolders, .confirm, .agree: then(.done)
+        case .record(let project):
+            let data = Array("\(state.applied)".utf8)
+            let history = ProjectHistory(of: project, in: state)
+            send(
+                history.commands(toStore: data, &ids, at: time(at: deploy.manager)),
+                deploy,
+                then: then
+            )
         case .ask(let request): answer(request, deploy, on: node, in: state, then: then)
         case .reset(let names): reset(names, deploy, in: state, then: then)
         case .takeOver(let takeOver):

@@ -7,7 +7,7 @@ import Base
 extension SwarmWorld {
     func commandProject() {
         extras.project.isDeployed = false
-        guard let verb = generator.pick(ProjectRequest.Verb.allCases),
+        guard let verb = generator.pick(ProjectRequest.Verb.allCases.filter { $0 != .rollback }),
             let name = generator.pick(["db", "cache", "media"]),
             let manager = generator.pick(current.filter(\.isUp))
         else { return }

@@ -36,6 +36,12 @@ package struct BuildTable: Hashable, Sendable {
         return known.filter { $0.name == key }
     }
 
+    /// Whether both have known builds, and the first was made before the second.
+    func isOlder(_ one: ContainerSpec?, than other: ContainerSpec?) -> Bool {
+        let dates = [one, other].map { spec in known.last { $0.builds == spec?.builds }?.created }
+        return dates[0] ?? .zero != .zero && dates[0] ?? .zero < dates[1] ?? .zero
+    }
+
     fileprivate mutating func deploy(_ container: ContainerSpec) {
         let (name, builds) = (ImageName(container.image).key, container.builds)
         var new = KnownBuild()

@@ -10,7 +10,7 @@ struct ImageDemand: Sendable {
         }
     }
 
-    /// The builds of current and previous specs and of live tasks, with their names.
+    /// The builds of current and previous specs, of live tasks and of releases, with their names.
     private(set) var builds: [ImageBuild: [String]] = [:]
     /// For tasks that have no container yet.
     private(set) var needs: [Need] = []
@@ -25,6 +25,9 @@ struct ImageDemand: Sendable {
     private(set) var isSettled = false
     /// The specs that name each build, with their services' current ones.
     private var owners: [ImageBuild: [(ServiceSpec, ServiceSpec)]] = [:]
+
+    /// Those that a project's history needs.
+    private var released: Set<ImageBuild> = []
 
     init() {}
 
@@ -71,15 +74,23 @@ struct ImageDemand: Sendable {
                 needs.insert(Need(node: node, build: build))
             }
         }
+        for (name, kept) in state.releases.flatMap(\.images) {
+            for build in kept {
+                builds[build] = builds[build] ?? [name]
+                released.insert(build)
+            }
+        }
+
         (self.needs, self.awaited) = (needs.union(awaited).sorted(), awaited.sorted())
     }
 
     /// Whether a node may get a spare copy.
     func allows(_ node: Node, toKeep build: ImageBuild) -> Bool {
         node.build(among: [build]) != nil
-            && (owners[build] ?? []).contains {
-                node.mayHoldCode(of: $0) && node.mayHoldCode(of: $1)
-            }
+            && (node.role == .manager && released.contains(build)
+                || (owners[build] ?? []).contains {
+                    node.mayHoldCode(of: $0) && node.mayHoldCode(of: $1)
+                })
     }
 
     /// An image that nodes cannot pull is kept like a local build.

@@ -13,7 +13,9 @@ extension ClusterState {
     /// As in Compose, a service that had exited before it starts again.
     package func commands(toFinish end: DeployEnd) -> [Command] {
         let written: [Service] = Set(end.services).sorted().compactMap { service(named: $0) }
+        let history = ProjectHistory(of: written.first?.spec.annotations.stack ?? "", in: self)
         return ownerChanges(by: written, external: end.options?.externalVolumes ?? [])
+            + history.removalsOfLeftovers
             + written.flatMap { service -> [Command] in
                 let isForced =
                     end.options?.recreated.contains(service.name) == true

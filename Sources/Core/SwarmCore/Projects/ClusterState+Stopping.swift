@@ -2,7 +2,7 @@ extension Service {
     /// Whether `waggle project stop` keeps it from running.
     package var isStopped: Bool { history?.isStopped == true }
 
-    fileprivate var writtenVolumes: [String] {
+    var writtenVolumes: [String] {
         (spec.task.container?.mounts ?? []).filter {
             $0.kind == .volume && !$0.isReadOnly && $0.source != ""
         }.map(\.source)

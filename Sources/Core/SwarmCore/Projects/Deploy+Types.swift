@@ -21,6 +21,14 @@ extension Deploy {
             self.swarmName = swarmName
         }
 
+        /// One that is deployed.
+        init(_ spec: ServiceSpec) {
+            self.init(spec.annotations.composeName, swarmName: spec.annotations.name)
+            (checkSeconds, hasHealthCheck) = (
+                spec.checkSeconds, spec.task.container?.hasHealthCheck
+            )
+        }
+
         /// Takes the scheduler's reason, which does not know that the devices exist.
         func refusal(_ reason: String) -> String {
             guard !devices.isEmpty, reason.contains(HostAccess.devicesKey) else {
@@ -52,6 +60,8 @@ extension Deploy {
         /// Remove and write on a copy of the state, since a real write would stop halfway at a refusal.
         case plan
         case createFolders
+        /// Store the current release of this project in its history.
+        case record(String)
         /// Carry out a `VolumeReset`; its result is a `ProjectStatus`.
         case reset([String])
         case takeOver(TakeOver)
@@ -64,6 +74,8 @@ extension Deploy {
         case ask(ProjectRequest)
         /// Show the user which volumes would be deleted; it fails unless the user agrees.
         case confirm([ProjectStatus.Volume])
+        /// The same for the risks of a rollback.
+        case agree([String])
     }
 
     /// Why a step has failed.

@@ -3,9 +3,10 @@ import DequeModule
 
 /// The steps of `waggle deploy` once it has its images, and those of `waggle project`.
 ///
-///     plan → create folders → reset → take over → remove orphans → write → finish → watch
+///     plan → create folders → record → reset → take over → remove orphans → write → finish → watch
 ///     find → stop → start → watch
 ///     find → survey → confirm → stop → remove → delete
+///     find → agree → restore → watch
 ///
 /// It may end after any step: managers hold the project's rules, and the next deploy completes the rest.
 package struct Deploy: Engine, Sendable {
@@ -147,6 +148,9 @@ package struct Deploy: Engine, Sendable {
         }
         guard refusals.isEmpty else { return end(.refused(refusals)) }
         steps.append(.createFolders)
+        if let project = findings.changedProject, findings.takeOver == nil {
+            steps.append(.record(project))
+        }
         if let names = findings.resets { steps.append(.reset(names)) }
         if let takeOver = findings.takeOver { steps.append(.takeOver(takeOver)) }
         // A renamed service needs the ports of its predecessor.
@@ -170,7 +174,8 @@ package struct Deploy: Engine, Sendable {
         failures = (failures.count + 1, failures.count == 0 ? now : failures.since)
         switch (step, failure.kind) {
         case (.ask(let request), _) where request.phase == .find: end(.refused([failure.text]))
-        case (.plan, _), (.createFolders, _), (.confirm, _): end(.refused([failure.text]))
+        case (.plan, _), (.createFolders, _), (.record, _), (.confirm, _), (.agree, _):
+            end(.refused([failure.text]))
         case (.write, .outdated) where failures.count < Self.attemptsMax: due = now
         case (.finish, _), (.watch, _), (.ask, _):
             // A restart of the daemon or an election is no failure of the deploy.

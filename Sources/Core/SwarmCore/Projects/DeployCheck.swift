@@ -12,6 +12,8 @@ package struct DeployCheck: Sendable {
         package var takeOver: TakeOver?
         /// The volumes of a `VolumeReset`; nil if no user has deleted a copy of one.
         package var resets: [String]?
+        /// The project, if it is deployed and the deploy changes a service.
+        package var changedProject: String?
         /// That of the state before the plan.
         package var version: UInt64 = 0
     }
@@ -51,6 +53,14 @@ package struct DeployCheck: Sendable {
         known.refusals = reset?.refusals ?? []
         known.resets = reset?.hasWork == true ? reset?.names : nil
         known.version = before.applied.raw
+        let project = written.first?.spec.annotations.stack ?? ""
+        let old = before.services(ofProject: project)
+        let isSame =
+            old.count == after.services(ofProject: project).count
+            && old.allSatisfy { service in
+                after.service(named: service.name)?.spec.isSameVersion(as: service.spec) == true
+            }
+        if !old.isEmpty, !isSame { known.changedProject = project }
         known.notes = [ProjectDefaults.note(for: written, after: before)].compactMap(\.self)
         known.notes +=
             written.compactMap(before.placementNote) + written.compactMap(before.restartNote)

@@ -57,8 +57,8 @@ extension Service {
 }
 
 extension ClusterState {
-    /// The named local volumes of all current and previous specs.
+    /// The named local volumes of all current and previous specs, and of projects' histories.
     package var volumeSources: [String] {
-        Set(services.flatMap(\.value.value.volumeSources)).sorted()
+        Set(services.flatMap(\.value.value.volumeSources) + releases.flatMap(\.volumes)).sorted()
     }
 }

@@ -119,6 +119,12 @@ struct SwarmRoutes: Sendable {
             return .json(try await ServiceRoutes(swarm: swarm).engineDefaults())
         case ("projects", "POST"):
             return .json(try await ServiceRoutes(swarm: swarm).controlProject(request.body))
+        case ("projects/history", "GET"):
+            return .json(try await ServiceRoutes(swarm: swarm).history(of: parameter("project")))
+        case ("deploys/record", "POST"):
+            try await ServiceRoutes(swarm: swarm).record(parameter("project"))
+            return .done
+
         case ("listeners", "GET"):
             return .json(
                 try await ServiceRoutes(swarm: swarm).closedPorts(ofStack: parameter("stack"))
@@ -153,11 +159,12 @@ struct SwarmRoutes: Sendable {
         case ("backup", _), ("jobs", _), ("doctor", _), ("overview", _), ("resolver", _),
             ("volumes", _), ("problems", _), ("zone", _), ("export", _), ("departure", _),
             ("rollouts", _), ("origin", _), ("listeners", _), ("deploys/defaults", _),
-            ("queries", _):
+            ("queries", _), ("projects/history", _):
             return RouteError.method(request.method, allowed: ["GET", "HEAD"]).response
         case ("restore", _), ("reconnect", _), ("jobs/run", _), ("rebalance", _),
             ("volumes/move", _), ("volumes/accept", _), ("volumes/unpin", _), ("query", _),
-            ("deploys/finish", _), ("deploys/take-over", _), ("deploys/reset", _), ("projects", _):
+            ("deploys/finish", _), ("deploys/take-over", _), ("deploys/reset", _), ("projects", _),
+            ("deploys/record", _):
             return RouteError.method(request.method, allowed: ["POST"]).response
         default: return RouteError.notFound(request.path).response
         }

@@ -19,6 +19,9 @@ extension ServiceRoutes {
         swarm.restarts.withLock { $0.note(control, at: manager.time) }
         var (status, commands) = (control.status, control.commands)
         switch request.phase {
+        case _ where request.verb == .rollback && status.obstacles.isEmpty:
+            status = try await rollBack(request)
+
         case .find where !state.isDeployed(request.project):
             if try await (try? swarm.engine.proxy())?.runsPlainly(request.project) == true {
                 status.obstacles = [
@@ -28,6 +31,7 @@ extension ServiceRoutes {
         case _ where !status.obstacles.isEmpty: break
         case .remove:
             commands += state.removalsOfFiles(inStack: request.project)
+            commands += ProjectHistory(of: request.project, in: state).removals
             if status.isWaiting { break }
             let sweep = VolumeSweep(request, in: state)
             let answers: VolumeSweep.Answers = await manager.ask(
@@ -40,7 +44,7 @@ extension ServiceRoutes {
             let sweep = VolumeSweep(request, in: state)
             let answers = await manager.carryOut(sweep)
             (status, commands) = (sweep.status(answers), sweep.commands(after: answers))
-        case .find, .stop, .start: break
+        case .find, .stop, .start, .restore: break
         }
         if let rejection = try await manager.propose(commands, mayUseReservedDisk: true).compactMap(
             \.rejection

@@ -53,6 +53,13 @@ struct DeployDriver {
         switch step {
         case .plan: return try planned()
         case .createFolders: try deploy.createFolders()
+        case .record(let project):
+            _ = try await deploy.daemon.send(
+                "POST",
+                ["swarm", "deploys", "record"],
+                query: [.init("project", project)]
+            )
+
         case .reset(let names):
             let reply = try await deploy.daemon.send(
                 "POST",
@@ -71,7 +78,7 @@ struct DeployDriver {
         case .finish(let end):
             _ = try await daemon.send("POST", ["swarm", "deploys", "finish"], body: end.callBytes)
         case .watch: return .watched(try await daemon.rollouts(of: deploy.project.name))
-        case .ask, .confirm: preconditionFailure("a deploy has no step \(step)")
+        case .ask, .confirm, .agree: preconditionFailure("a deploy has no step \(step)")
         }
         return .done
     }

@@ -44,8 +44,17 @@ struct DeployReport {
                 what: "",
                 why: "\(failed.map(\.key.name).joined(separator: ", ")) failed",
                 advice: "the stack stays as it is, so correct the cause and deploy again"
+                    + (await wayBack())
             )
         }
+    }
+
+    private func wayBack() async -> String {
+        let all = try? await daemon.swarm("projects/history", .init("project", project.name))
+        let last = all?.arrayValue?.last { $0["worked"] == true && $0["release"] != .null }
+        return last?["release"]?.intValue.map {
+            ", or go back to release \($0) with 'waggle project rollback -p \(project.name)'"
+        } ?? ""
     }
 
     private func withOptions(_ text: String) -> String {

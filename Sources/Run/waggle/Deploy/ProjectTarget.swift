@@ -11,19 +11,29 @@ struct ProjectTarget: ParsableArguments {
     @OptionGroup var options: ProjectOptions
     @OptionGroup var socket: SocketOption
 
+    /// The project's name.
+    func name() async throws -> String {
+        try await DockerEndpoint.check(against: socket)
+        return try options.projectName ?? Compose(options).project().name
+    }
+
     func run(
         _ verb: ProjectRequest.Verb,
         _ services: [String] = [],
         deletesVolumes: Bool = false,
+        release: Int? = nil,
         asks: Bool = true
     ) async throws {
         try await DockerEndpoint.check(against: socket)
         let compose = try Compose(options)
         // As Compose does, it reads no file for -p, unless -f names one.
-        let readsFile = options.projectName == nil || deletesVolumes && !options.file.isEmpty
+        let readsFile = deletesVolumes && (options.projectName == nil || !options.file.isEmpty)
         let project = readsFile ? try compose.project() : nil
-        var request = ProjectRequest(verb, project: options.projectName ?? project?.name ?? "")
-        request.file = deletesVolumes ? project?.file : nil
+        var request = ProjectRequest(
+            verb,
+            project: try options.projectName ?? project?.name ?? compose.project().name
+        )
+        (request.file, request.release) = (project?.file, release)
         request.folder = options.projectName == nil ? compose.folder : nil
         request.services = services
         request.deletesVolumes = deletesVolumes
@@ -34,7 +44,11 @@ struct ProjectTarget: ParsableArguments {
                 case .ask(let request): return .answered(try await ask(request))
                 case .watch:
                     return .watched(try await socket.daemon().rollouts(of: request.project))
-                case .confirm(let volumes): return confirm(volumes, asks: asks)
+                case .confirm(let volumes):
+                    let lines = volumes.map { "  \($0)" }
+                    let text = ["These volumes will be deleted, with all their data:"] + lines
+                    return confirm("deletion", text, asks: asks)
+                case .agree(let risks): return confirm("rollback", risks, asks: asks)
                 default: preconditionFailure("\(verb) has no step \(step)")
                 }
             } catch  where !(error is APIClientError && step == .ask(request)) {
@@ -59,11 +73,8 @@ struct ProjectTarget: ParsableArguments {
         )
     }
 
-    private func confirm(_ volumes: [ProjectStatus.Volume], asks: Bool) -> Deploy.Input {
-        Console.tell(
-            (["These volumes will be deleted, with all their data:"] + volumes.map { "  \($0)" })
-                .joined(separator: "\n")
-        )
+    private func confirm(_ subject: String, _ lines: [String], asks: Bool) -> Deploy.Input {
+        Console.tell(lines.joined(separator: "\n"))
         guard asks else { return .done }
         StandardStream.output.write("Continue? [y/N] ")
         let answer = readLine()?.filter { !$0.isWhitespace }.lowercased()
@@ -71,7 +82,7 @@ struct ProjectTarget: ParsableArguments {
         return answer == "y" || answer == "yes"
             ? .done
             : .failed(
-                Deploy.Failure(.other, "the deletion was not confirmed; answer y, or add --yes")
+                Deploy.Failure(.other, "the \(subject) was not confirmed; answer y, or add --yes")
             )
     }
 

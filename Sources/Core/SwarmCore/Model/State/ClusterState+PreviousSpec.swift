@@ -37,12 +37,9 @@ extension ClusterState {
     /// Its update has paused, its tasks have only ever failed within a minute, or none has run while older ones did.
     func isBroken(_ service: Service, at time: Timestamp) -> Bool {
         if service.updateStatus?.state == .paused { return true }
-        if service.history?.isProven == true { return false }
+        if hasProven(service, at: time) { return false }
         let all = sharedTasks(of: service.id)
-        let own = all.filter {
-            $0.value.template === service.template || service.keeps($0.value.template)
-        }
-        if own.contains(where: { $0.value.isProven(at: time) }) { return false }
+        let own = all.filter { service.hasVersion(of: $0.value) }
         let rule = RestartRule(service.spec)
         let mayExit = rule.isJob || rule.policy.condition != .any
         let hasFailed = own.contains { task in
@@ -57,6 +54,14 @@ extension ClusterState {
             || own.contains { $0.value.meta.createdAt.advanced(by: 5) <= time }
         return hasFailed
             || wasTried && !hasStarted && !rule.isJob && all.contains(where: \.value.hasRun)
+    }
+
+    /// Whether a task of the service's current version has run for a minute.
+    func hasProven(_ service: Service, at time: Timestamp) -> Bool {
+        service.history?.isProven == true
+            || sharedTasks(of: service.id).contains {
+                service.hasVersion(of: $0.value) && $0.value.isProven(at: time)
+            }
     }
 
     /// Remembers that a version has worked, since a later crash loop takes that task out of the history.
@@ -87,5 +92,11 @@ extension SwarmTask {
         guard hasRun, let start = time(since: .running) else { return false }
         let end = isLive ? now : times.last?.time ?? now
         return start.advanced(by: RestartRule.provenAfter) <= end
+    }
+
+    extension Service {
+        fileprivate func hasVersion(of task: SwarmTask) -> Bool {
+            task.template === template || keeps(task.template)
+        }
     }
 }

@@ -45,7 +45,10 @@ extension ClusterState {
         }
         noteDeploy(of: &new, isNew: false, stamp)
         writeSpec(new, over: old, stamp)
-        noteImage(of: spec, after: old.value.spec)
+        let isRollback =
+            rulesVersion >= .keptData && spec.annotations.isProject
+            && builds.isOlder(spec.task.container, than: old.value.spec.task.container)
+        noteImage(of: spec, after: old.value.spec, isRollback: isRollback)
     }
 
     mutating func rollBack(_ id: ServiceID, _ version: Version, _ stamp: Stamp) throws(Rejection) {

@@ -29,14 +29,14 @@ package struct ProjectControl: Sendable {
         case .stop: stop(at: time)
         case .start: commands = chosen.flatMap(start)
         case .remove: remove()
-        case .survey, .delete: break
+        case .survey, .delete, .restore: break
         }
     }
 
     private func refusal(on node: NodeID) -> String? {
         let project = request.project
         let owners = all.map(\.spec.annotations).filter(\.isProject)
-        if project == "" || all.isEmpty && request.verb != .down {
+        if project == "" || all.isEmpty && ![.down, .rollback].contains(request.verb) {
             return
                 "the project \(project) is not deployed; run 'waggle deploy', or see 'docker compose ls'"
         }
@@ -103,10 +103,7 @@ package struct ProjectControl: Sendable {
                 )
                 continue
             }
-            var watched = Deploy.Service(name, swarmName: service.name)
-            watched.checkSeconds = service.spec.checkSeconds
-            watched.hasHealthCheck = service.spec.task.container?.hasHealthCheck
-            status.services.append(watched)
+            status.services.append(Deploy.Service(service.spec))
         }
     }
 

@@ -1,8 +1,8 @@
-/// One phase of `waggle project stop`, `start`, `restart` or `down`; each can be repeated.
+/// One phase of `waggle project stop`, `start`, `restart`, `down` or `rollback`; each can be repeated.
 package struct ProjectRequest: Hashable, Sendable, Codable {
     /// The command.
     package enum Verb: String, Hashable, Sendable, Codable, CaseIterable {
-        case stop, start, restart, down
+        case stop, start, restart, down, rollback
     }
 
     /// What the manager has to do now.
@@ -14,6 +14,8 @@ package struct ProjectRequest: Hashable, Sendable, Codable {
         case stop, start, remove
         /// Delete `volumes`.
         case delete
+        /// Write the specs of `release`.
+        case restore
     }
 
     /// What the Compose file has with the user's profiles; all have their names in the swarm.
@@ -37,6 +39,8 @@ package struct ProjectRequest: Hashable, Sendable, Codable {
     /// Where the project was found; nil if the user has named it.
     package var folder: String?
     package var deletesVolumes = false
+    /// The target of a rollback; nil for the newest release that has worked.
+    package var release: Int?
     /// For `deletesVolumes`; nil if the user has only named the project.
     package var file: File?
     /// The `ProjectStatus.heldVolumes` of the survey, since their services are gone at the deletion.
@@ -58,6 +62,7 @@ package struct ProjectRequest: Hashable, Sendable, Codable {
             next.phase = phase
             next.volumes = status.volumes
             next.heldVolumes = status.heldVolumes
+            next.release = status.release
             return .ask(next)
         }
         return switch (phase, verb) {
@@ -65,6 +70,9 @@ package struct ProjectRequest: Hashable, Sendable, Codable {
         case (.find, .start): [ask(.start), .watch]
         case (.find, .restart): [ask(.stop), ask(.start), .watch]
         case (.find, .down): deletesVolumes ? [ask(.survey)] : [ask(.stop), ask(.remove)]
+        case (.find, .rollback):
+            (status.risks.map { [.agree($0)] } ?? []) + [ask(.restore), .watch]
+
         case (.survey, _):
             (status.volumes.isEmpty ? [] : [.confirm(status.volumes)]) + [
                 ask(.stop), ask(.remove), ask(.delete),
@@ -94,9 +102,12 @@ package struct ProjectStatus: Hashable, Sendable, Codable {
     var heldVolumes: [String: String]?
     /// A few words for each service or volume.
     var progress: [String: String] = [:]
+    /// The target of a rollback, and what the user has to agree to before it.
+    var release: Int?
+    var risks: [String]?
     /// Whether the phase has to be repeated.
     package internal(set) var isWaiting = false
-    var notes: [String] = []
+    package var notes: [String] = []
     /// Why the command cannot succeed.
     package var obstacles: [String] = []
 
