@@ -50,6 +50,10 @@ extension NodeRuntime {
         case .node(_, .listeners):
             try await call.accept()
             try await call.writeMessage(await closedPorts(ofStack: try await call.readMessage()))
+        case .node(_, .archive):
+            let (parts, engine) = try connectedParts()
+            try await ArchiveEnd.serve(call, engine, parts.volumes)
+
         case .node(_, .move):
             let (parts, engine) = try connectedParts()
             try await parts.volumes.serveMove(call, engine)

@@ -8,8 +8,10 @@ import Terminal
 struct VolumeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "volume",
-        abstract: "Show where the data of tasks is, and move it.",
-        subcommands: [List.self, Move.self, Accept.self, Unpin.self, Default.self]
+        abstract: "Show where the data of tasks is; move, export and import it.",
+        subcommands: [
+            List.self, Move.self, Export.self, Import.self, Accept.self, Unpin.self, Default.self,
+        ]
     )
 
     struct List: AsyncParsableCommand {

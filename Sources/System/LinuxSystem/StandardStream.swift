@@ -36,16 +36,42 @@ package enum StandardStream: Int32, Sendable {
         return readLine().flatMap { $0.contains("\u{3}") ? nil : $0 }
     }
 
+    /// Ignores errors, for example when the reader has closed the pipe.
     package func write(_ text: String) {
         var rest = Array(text.utf8)[...]
+        try? write(&rest)
+    }
+
+    /// Leaves in `rest` what an error has kept from being written.
+    package func write(_ rest: inout ArraySlice<UInt8>) throws(SystemError) {
         while !rest.isEmpty {
             let count = unsafe rest.withUnsafeBytes {
                 unsafe Glibc.write(rawValue, $0.baseAddress, $0.count)
             }
             if count < 0, errno == EINTR { continue }
-            // Ignore errors, for example when the reader has closed the pipe.
-            if count <= 0 { return }
+            if count <= 0 { throw .last("write") }
             rest = rest.dropFirst(count)
         }
     }
+
+    /// Whether standard input is a terminal.
+    package static var isInputTerminal: Bool { isatty(STDIN_FILENO) == 1 }
+
+    /// The next bytes of standard input; none at its end.
+    package static func readInput(_ bytesMax: Int) throws(SystemError) -> [UInt8] {
+        var failure: SystemError?
+        let bytes = unsafe [UInt8](unsafeUninitializedCapacity: bytesMax) { buffer, filled in
+            var count = 0
+            repeat {
+                count = unsafe read(STDIN_FILENO, buffer.baseAddress, bytesMax)
+            } while count < 0 && errno == EINTR
+            if count < 0 { failure = .last("read standard input") }
+            filled = max(count, 0)
+        }
+        if let failure { throw failure }
+        return bytes
+    }
+
+    /// Lets a write to a closed pipe fail, in place of ending the process.
+    package static func surviveClosedPipes() { _ = unsafe signal(SIGPIPE, SIG_IGN) }
 }

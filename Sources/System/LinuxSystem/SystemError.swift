@@ -57,6 +57,8 @@ package struct SystemError: Error, Hashable, Sendable, CustomStringConvertible {
     package var isNoSuchFile: Bool { code == ENOENT }
     package var isTooLarge: Bool { code == EFBIG }
     package var isReadOnly: Bool { code == EROFS }
+    package var isBrokenPipe: Bool { code == EPIPE }
+
     package var isInputOutput: Bool { code == EIO }
     package var isTryAgain: Bool { code == EAGAIN || code == EINTR }
     package var isDiskFull: Bool { code == ENOSPC || code == EDQUOT }

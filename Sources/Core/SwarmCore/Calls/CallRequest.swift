@@ -44,6 +44,8 @@ package enum CallRequest: Hashable, Sendable {
         case listeners = 10
         /// A question of a `VolumeReset`.
         case reset = 11
+        /// `waggle volume export` or `import`.
+        case archive = 12
     }
 
     /// The node that has to answer; nil for a task without one.

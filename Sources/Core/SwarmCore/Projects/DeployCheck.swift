@@ -236,10 +236,10 @@ package struct DeployCheck: Sendable {
             copy.mark?.kind ?? .current == .current,
             !own.contains(where: { $0.name == copy.name && !$0.isEmpty })
         else { return nil }
-        let tar = "-v \(copy.name):/v busybox tar -C /v"
+        let here = state.hostname(of: node).quotedForShell
         return """
             \(service) has to run on this node, but its volume \(copy.name) has its data on \(hostname). Copy it, and deploy again:
-                ssh \(hostname.quotedForShell) docker run --rm \(tar) -c . | docker run --rm -i \(tar) -x
+                waggle volume export \(copy.name) --node \(hostname.quotedForShell) | waggle volume import \(copy.name) --node \(here)
               To start without that data instead, add \(TakeOver.acceptingFlag)
             """
     }
@@ -249,7 +249,7 @@ package struct DeployCheck: Sendable {
         let kind =
             copy?.isEmpty == false ? "an older copy, unless you have restored it" : "no data in it"
         return
-            "the home of the volume \(name) was removed, and this node has \(kind); restore it with 'docker run --label \(ServiceLabel.volumes)=anywhere -v \(name):/data ...', or add \(TakeOver.acceptingFlag) to go on with what is here"
+            "the home of the volume \(name) was removed, and this node has \(kind); restore it with 'waggle volume import \(name) --node \(state.hostname(of: node)) --replace < FILE', or add \(TakeOver.acceptingFlag) to go on with what is here"
     }
 
     private func uncheckedNodes(_ answers: [NodeID: DataInspection.Answer]) -> [String] {

@@ -26,6 +26,8 @@ package struct VolumeChange: Hashable, Sendable {
         case markExternal = 13
         /// That project has deleted them.
         case forget = 14
+        /// `waggle volume import` has put the data of the volume in `reports` on the node.
+        case adopt = 15
     }
 
     package var step: Step
@@ -56,12 +58,16 @@ package struct VolumeChange: Hashable, Sendable {
 
 extension ClusterState {
     mutating func change(_ change: VolumeChange, _ stamp: Stamp) throws(Rejection) {
-        guard rulesVersion >= (change.step == .unpin ? .pins : .volumes) else {
+        guard
+            rulesVersion
+                >= (change.step == .adopt ? .keptData : change.step == .unpin ? .pins : .volumes)
+        else {
             throw Rejection(.failedPrecondition, "upgrade Waggle on all managers first")
         }
         switch change.step {
         case .choose: try choose(change, stamp)
         case .accept: try accept(change, stamp)
+        case .adopt: try adopt(change, stamp)
         case .unpin: try unpin(change.slot, stamp)
         case .markOwn, .markExternal, .forget: changeOwners(change, stamp)
         case .begin: try beginMove(change, stamp)

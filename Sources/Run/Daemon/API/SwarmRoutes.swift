@@ -23,7 +23,8 @@ struct SwarmRoutes: Sendable {
     static func concerns(_ request: APIRequest) -> Bool { request.path.starts(with: prefix) }
 
     static func bodyMode(of request: APIRequest) -> APIBodyMode {
-        request.path == prefix + ["restore"] ? .streamed : .collected
+        [prefix + ["restore"], prefix + ["volumes", "import"]].contains(request.path)
+            ? .streamed : .collected
     }
 
     func answer(_ request: APIRequest, _ input: APIInput) async -> APIAnswer {
@@ -41,6 +42,14 @@ struct SwarmRoutes: Sendable {
                     isFailedOnly: request.parameter("failed") == "true"
                 )
             }
+            if request.method == "GET", request.path == Self.prefix + ["volumes", "export"] {
+                return try await ServiceRoutes(swarm: swarm).export(
+                    request.parameter("name"),
+                    on: request.parameter("node"),
+                    isLive: request.parameter("live") == "true"
+                )
+            }
+
             if request.method == "POST", request.path == Self.prefix + ["deploys", "take-over"] {
                 return try await ServiceRoutes(swarm: swarm).takeOver(request.body)
             }
@@ -136,6 +145,16 @@ struct SwarmRoutes: Sendable {
             try await ServiceRoutes(swarm: swarm).run(job: parameter("name"))
             return .done
         case ("volumes", "GET"): return .json(try await ServiceRoutes(swarm: swarm).volumes())
+        case ("volumes/import", "POST"):
+            return .json(
+                try await ServiceRoutes(swarm: swarm).import(
+                    parameter("name"),
+                    on: parameter("node"),
+                    replaces: parameter("replace") == "true",
+                    input
+                )
+            )
+
         case ("volumes/accept", "POST"):
             return .json(try await ServiceRoutes(swarm: swarm).acceptVolumes(of: parameter("task")))
         case ("volumes/unpin", "POST"):
@@ -159,12 +178,12 @@ struct SwarmRoutes: Sendable {
         case ("backup", _), ("jobs", _), ("doctor", _), ("overview", _), ("resolver", _),
             ("volumes", _), ("problems", _), ("zone", _), ("export", _), ("departure", _),
             ("rollouts", _), ("origin", _), ("listeners", _), ("deploys/defaults", _),
-            ("queries", _), ("projects/history", _):
+            ("queries", _), ("projects/history", _), ("volumes/export", _):
             return RouteError.method(request.method, allowed: ["GET", "HEAD"]).response
         case ("restore", _), ("reconnect", _), ("jobs/run", _), ("rebalance", _),
             ("volumes/move", _), ("volumes/accept", _), ("volumes/unpin", _), ("query", _),
             ("deploys/finish", _), ("deploys/take-over", _), ("deploys/reset", _), ("projects", _),
-            ("deploys/record", _):
+            ("deploys/record", _), ("volumes/import", _):
             return RouteError.method(request.method, allowed: ["POST"]).response
         default: return RouteError.notFound(request.path).response
         }

@@ -1,4 +1,4 @@
-import Agent
+package import Agent
 package import Base
 package import DockerWire
 import HTTPClient
@@ -137,6 +137,14 @@ package actor EngineLink {
         case nil: problem = http == nil ? Self.absent : Self.slow
         }
         throw DockerFault(503, "no container engine: \(problem)")
+    }
+
+    /// A client for a node that has no agent, since it is in no swarm.
+    package func client() async throws(DockerFault) -> EngineClient {
+        guard let http else { throw DockerFault(503, "no container engine: \(Self.absent)") }
+        do { return try await EngineClient.connect(http, node) } catch {
+            throw DockerFault(503, "no container engine: \(error)")
+        }
     }
 
     /// The engine's networks and address pools; none if it does not answer in time.

@@ -79,7 +79,7 @@ extension EngineClient {
         }
     }
 
-    private static func written(by container: JSONValue) -> [String] {
+    static func written(by container: JSONValue) -> [String] {
         (container["Mounts"]?.arrayValue ?? []).filter { $0["RW"] != false }.compactMap {
             $0[$0["Type"] == "volume" ? "Name" : "Source"]?.stringValue
         }

@@ -118,28 +118,51 @@ package struct LocalVolume: Sendable {
         }
     }
 
-    func pack() throws -> PipedProgram {
-        try PipedProgram(
+    /// Passes on its archive in whole records.
+    func pack(to write: ([UInt8]) async throws -> Void) async throws {
+        let tar = try PipedProgram(
             Self.tar + ["--create", "--format=posix", "--sparse", "--directory=\(path)", "."],
             takesInput: false
         )
+        while case let part = await onThread({ tar.read(1 << 20) }), !part.isEmpty {
+            try await write(part)
+        }
+        try await onThread { try tar.finish() }
     }
 
-    func unpack(for move: String) throws -> PipedProgram {
+    /// Writes an archive beside its files, and returns the first warning of `tar`.
+    ///
+    /// `mode`: that of the top directory, unless the archive has one.
+    func unpack(
+        for move: String,
+        mode: Int = 0o700,
+        _ read: () async throws -> [UInt8]?
+    ) async throws -> [String] {
         try FileManager.default.createDirectory(
             atPath: staging(of: move),
             withIntermediateDirectories: false,
-            attributes: [.posixPermissions: 0o700]
+            attributes: [.posixPermissions: mode]
         )
         // Files inherit it, and podman labels a volume only at its creation.
         try FileTree.copySELinuxLabel(of: path, to: staging(of: move))
-        return try PipedProgram(
+        let tar = try PipedProgram(
             Self.tar + [
                 "--extract", "--same-owner", "--same-permissions", "--read-full-records",
                 "--warning=no-timestamp", "--directory=\(staging(of: move))",
             ],
             takesInput: true
         )
+        defer { tar.stop() }
+        while let part = try await read() { try await onThread { try tar.write(part) } }
+        try await onThread { try tar.finish() }
+        // It only warns of attributes that this file system does not take.
+        return tar.messages().split(separator: "\n").prefix(1).map { String($0) }
+    }
+
+    func syncStaging(of move: String) async throws {
+        _ = try await onThread {
+            try Program.output(of: "sync", ["--file-system", staging(of: move)], seconds: 3_600)
+        }
     }
 }
 
@@ -179,16 +202,33 @@ extension EngineClient {
     }
 
     /// The running containers that mount a volume, each with the id of its task.
-    func users(ofVolume name: String) async throws(EngineFault) -> [(name: String, task: String)] {
+    ///
+    /// `writing`: without those that only read it.
+    func users(
+        ofVolume name: String,
+        writing: Bool = false
+    ) async throws(EngineFault) -> [(name: String, task: String)] {
         let filters: JSONValue = ["volume": [.string(name)]]
         return
             (try await get("/containers/json?filters=" + Percent.encode("\(filters)")).arrayValue
             ?? [])
+            .filter { !writing || Self.written(by: $0).contains(name) }
             .map {
                 (
                     String($0["Names"]?.arrayValue?.first?.stringValue?.dropFirst() ?? ""),
                     $0["Labels"]?[ContainerLabel.task]?.stringValue ?? ""
                 )
             }
+    }
+
+    extension CallFailure {
+        /// Names a helper program's first error.
+        init(_ failure: Program.Failure) {
+            self = .refused(
+                failure.isMissing
+                    ? "install \(failure.program)"
+                    : "\(failure.program) has failed: \(failure.message.prefix { !$0.isNewline })"
+            )
+        }
     }
 }

@@ -8,8 +8,6 @@ import Waiting
 
 /// Carries out the steps of a `MoveEnd`, for one call of a manager.
 struct MoveCall {
-    private static let partBytes = 1 << 20
-
     let call: IncomingCall
     let engine: EngineClient
     let volumes: NodeVolumes
@@ -26,12 +24,7 @@ struct MoveCall {
             await Task { [engine, id, names = end.names] in
                 for name in names { try? await engine.volume(name)?.discardStaging(of: id) }
             }.value
-            guard let failure = error as? Program.Failure else { throw error }
-            throw CallFailure.refused(
-                failure.isMissing
-                    ? "install \(failure.program)"
-                    : "\(failure.program) has failed: \(failure.message.prefix { !$0.isNewline })"
-            )
+            throw (error as? Program.Failure).map(CallFailure.init) ?? error
         }
     }
 
@@ -108,11 +101,7 @@ struct MoveCall {
     }
 
     private func send(_ volume: LocalVolume) async throws -> [UInt8] {
-        let tar = try volume.pack()
-        while case let part = await onThread({ tar.read(Self.partBytes) }), !part.isEmpty {
-            try await call.write(part)
-        }
-        try await onThread { try tar.finish() }
+        try await volume.pack(to: call.write)
         try await call.finishReply()
         // Afterwards, so that it also shows a change during the copy.
         return try await LocalVolume.digest(of: volume.path, for: end.order)
@@ -120,20 +109,14 @@ struct MoveCall {
 
     private mutating func receive(_ volume: LocalVolume, _ reply: inout MoveEnd.Reply) async throws
     {
-        let (tar, staging) = (try volume.unpack(for: id), volume.staging(of: id))
-        defer { tar.stop() }
-        while let part = try await call.read() {
-            try end.receive(bytes: part.count)
-            try await onThread { try tar.write(part) }
+        reply.notes = try await volume.unpack(for: id) {
+            let part = try await call.read()
+            try end.receive(bytes: part?.count ?? 0)
+            return part
         }
-        try await onThread { try tar.finish() }
-        // It only warns of attributes that this file system does not take.
-        reply.notes = tar.messages().split(separator: "\n").prefix(1).map { String($0) }
-        let order = end.order
+        let (order, staging) = (end.order, volume.staging(of: id))
         async let digest = LocalVolume.digest(of: staging, for: order)
-        _ = try await onThread {
-            try Program.output(of: "sync", ["--file-system", staging], seconds: 3_600)
-        }
+        try await volume.syncStaging(of: id)
         reply.digest = try await digest
     }
 }

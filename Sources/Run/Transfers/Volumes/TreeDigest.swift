@@ -4,15 +4,15 @@ import SwarmCore
 import Waiting
 
 /// The checksum of a directory, which both ends of a move compute from their disks.
-private struct TreeDigest {
+struct TreeDigest {
     private(set) var value: [UInt8] = []
-    /// Nil outside a move, where SHA-256 needs no key.
+    /// Nil without a key; SHA-256 needs none.
     private var gmac: AESGCM?
 
     /// Each move has another key, so that no content can be made to hide a difference.
-    init(for order: MoveEnd.Order?) {
-        guard let order else { return }
-        let id = Array("\(order.id)".utf8)
+    init(key: UInt64?) {
+        guard let key else { return }
+        let id = Array("\(key)".utf8)
         gmac = AESGCM(key: Array(SHA256.hash(id.span).prefix(16)))
         value = Array(repeating: 0, count: AESGCM.tagBytes)
     }
@@ -49,7 +49,7 @@ extension LocalVolume {
         let isCancelled = Watched(false)
         let digest = try await withTaskCancellationHandler {
             try await onThread { () throws -> [UInt8] in
-                var digest = TreeDigest(for: order)
+                var digest = TreeDigest(key: order?.id)
                 try describe { part in
                     digest.add(part)
                     return !isCancelled.value

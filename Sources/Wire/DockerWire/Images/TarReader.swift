@@ -1,6 +1,6 @@
 /// Reads a tar archive as its parts arrive, and keeps at most one header of it.
 package struct TarReader: Sendable {
-    /// Why the bytes are not the archive of an image.
+    /// Why the bytes are not the archive that was expected.
     package struct Fault: Error, Hashable, Sendable, CustomStringConvertible {
         package let description: String
 
@@ -19,7 +19,7 @@ package struct TarReader: Sendable {
     }
 
     static let blockBytes = 512
-    private static let extensionBytesMax = 64 << 10
+    private static let extensionBytesMax = 1 << 20
 
     private enum Place {
         case header
@@ -27,6 +27,8 @@ package struct TarReader: Sendable {
         /// A PAX header, which is followed by padding.
         case extensions(size: Int)
         case skipped(left: Int)
+        /// A further block of the map of a GNU sparse file, whose content follows.
+        case sparseMap(contentBytes: Int)
         case trailer
     }
 
@@ -34,6 +36,9 @@ package struct TarReader: Sendable {
     private var pending: [UInt8] = []
     /// What a PAX header has said of the next entry.
     private var overrides: [String: String] = [:]
+
+    /// The first name, or target of a hard link, that leads out of the archive's top.
+    package private(set) var outerPath: String?
 
     /// Begins at the start of an archive.
     package init() {}
@@ -63,6 +68,9 @@ package struct TarReader: Sendable {
                 let count = min(left, rest.count)
                 rest.removeFirst(count)
                 place = count == left ? .header : .skipped(left: left - count)
+            case .sparseMap(let bytes):
+                if take(Self.blockBytes, from: &rest)?[504] == 0 { place = .skipped(left: bytes) }
+
             case .trailer: rest = []
             }
         }
@@ -104,7 +112,17 @@ package struct TarReader: Sendable {
             (0..<1 << 50).contains(size)
         else { throw Fault("the archive is damaged") }
         let folder = text(257..<263) == "ustar" ? text(345..<500) : ""
-        let name = Self.clean(known["path"] ?? folder + "/" + text(0..<100))
+        let path = known["path"] ?? (folder == "" ? "" : folder + "/") + text(0..<100)
+        let name = Self.clean(path)
+        let linked = block[156] == UInt8(ascii: "1") ? known["linkpath"] ?? text(157..<257) : ""
+        // The headers that only describe others may have any name.
+        if !"xgLK".utf8.contains(block[156]) {
+            outerPath =
+                outerPath
+                ?? [path, linked].first {
+                    $0.first == "/" || $0.split(separator: "/").contains("..")
+                }
+        }
         place = .skipped(left: size + Self.padding(after: size))
         switch block[156] {
         case UInt8(ascii: "0"), 0:
@@ -115,6 +133,10 @@ package struct TarReader: Sendable {
             let base = block[156] == UInt8(ascii: "2") ? name + "/../" : ""
             let target = Self.clean(base + (known["linkpath"] ?? text(157..<257)))
             return [.link(name: name, target: target)]
+        case UInt8(ascii: "S") where block[482] != 0:
+            place = .sparseMap(contentBytes: size + Self.padding(after: size))
+            return []
+
         case UInt8(ascii: "x"):
             guard size <= Self.extensionBytesMax else { throw Fault("the archive is damaged") }
             if size > 0 { place = .extensions(size: size) }
@@ -150,6 +172,18 @@ package enum TarWriter {
 
     /// What precedes a file's content; with a target, the whole entry of a hard link.
     package static func header(_ name: String, size: Int = 0, target: String = "") -> [UInt8] {
+        header(name, size: size, kind: target == "" ? "0" : "1" + target)
+    }
+
+    /// A global PAX header with a comment, which no `tar` extracts.
+    package static func comment(_ text: String) -> [UInt8] {
+        precondition((0...80).contains(text.utf8.count), "the record's length has two digits")
+        let record = Array("\(text.utf8.count + 12) comment=\(text)\n".utf8)
+        return header("pax_global_header", size: record.count, kind: "g") + record
+            + padding(after: record.count)
+    }
+
+    private static func header(_ name: String, size: Int, kind: String) -> [UInt8] {
         var block = [UInt8](repeating: 0, count: TarReader.blockBytes)
         func put(_ bytes: some Sequence<UInt8>, at start: Int) {
             for (offset, byte) in zip(0..<100, bytes) { block[start + offset] = byte }
@@ -161,7 +195,7 @@ package enum TarWriter {
         put(octal(0o644, 7), at: 100)
         let binary = [0x80] + (0..<11).reversed().map { UInt8(size >> (8 * $0) & 0xff) }
         put(size < 1 << 33 ? octal(size, 11) : binary, at: 124)
-        put((target == "" ? "0" : "1" + target).utf8, at: 156)
+        put(kind.utf8, at: 156)
         put("ustar\000".utf8, at: 257)
         put(octal(checksum(block), 6) + [0, 0x20], at: 148)
         return block

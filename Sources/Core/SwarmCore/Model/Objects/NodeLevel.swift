@@ -26,7 +26,8 @@ package struct NodeLevel: Hashable, Comparable, Sendable {
     package static let sweeps = NodeLevel(10)
     /// Answers to a `VolumeReset`.
     package static let resets = NodeLevel(11)
-    /// Starts the container of an earlier task again, says which folders are on its own disk, and tells its queries.
+    /// Starts the container of an earlier task again, says which folders are on its own disk, tells its queries,
+    /// and exports and imports volumes.
     package static let keptData = NodeLevel(12)
     package static let current = keptData
 
@@ -95,4 +96,7 @@ extension NodeDescription {
 
 extension Node {
     package var level: NodeLevel { description?.level ?? .first }
+
+    /// Whether it answers a `VolumeArchive`.
+    var takesArchives: Bool { level >= .keptData }
 }

@@ -117,7 +117,7 @@ package struct MoveEnd: Sendable {
     }
 
     /// Tells the user where that data is, and how to delete it.
-    static func asideNotice(_ name: String, on hostname: String) -> String {
+    package static func asideNotice(_ name: String, on hostname: String) -> String {
         "the earlier data on \(hostname) is in the volume \(name); to delete it, run 'docker volume rm \(name)' there"
     }
 
