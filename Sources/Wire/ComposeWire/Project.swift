@@ -4,9 +4,14 @@ package import SwarmCore
 /// A project as `docker compose config --format json` prints it.
 package struct Project: Sendable {
     private(set) var json: JSONValue
+    /// Between the parts of the names that Compose gives to images and containers.
+    let separator: String
 
     /// Undoes the doubling of `$`, by which Compose makes its output a valid input.
-    package init(_ printed: JSONValue) {
+    ///
+    /// `isCompatible`: whether `COMPOSE_COMPATIBILITY` asks for the names of Compose 1.
+    package init(_ printed: JSONValue, isCompatible: Bool = false) {
+        separator = isCompatible ? "_" : "-"
         json = printed.mappingTexts(withKeys: true) { $0.replacingText("$$", by: "$") }
     }
 
@@ -52,7 +57,7 @@ package struct Project: Sendable {
     package func swarmName(of service: String) -> String { "\(name)_\(service.asSwarmName)" }
 
     func image(of service: JSONMember) -> String {
-        service.value["image"]?.stringValue ?? "\(name)-\(service.key)".lowercased()
+        service.value["image"]?.stringValue ?? "\(name)\(separator)\(service.key)".lowercased()
     }
 
     // MARK: What `Surroundings` has to know

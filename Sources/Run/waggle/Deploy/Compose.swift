@@ -29,6 +29,15 @@ struct Compose: Sendable {
         "compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml",
     ]
 
+    private static let settingNames = [
+        "COMPOSE_FILE", "COMPOSE_PATH_SEPARATOR", "COMPOSE_PROFILES", "COMPOSE_PROJECT_NAME",
+        "COMPOSE_COMPATIBILITY",
+    ]
+    private static let probeName = "waggle-probe"
+
+    /// Compose's own variables, wherever they are set.
+    private var settings: [String: String] = [:]
+
     private var options: ProjectOptions
     /// The file that `-f -` stands for, since Compose runs more than once.
     let input: String
@@ -37,6 +46,44 @@ struct Compose: Sendable {
         self.options = options
         let bytes = options.file.contains("-") ? try Console.read("-", bytesMax: 16 << 20) : []
         input = String(decoding: bytes, as: UTF8.self)
+        settings = Console.environment.filter { Self.settingNames.contains($0.key) }
+        // As Compose does: first where it begins, and then where it has found its file.
+        let start =
+            options.projectDirectory != nil || !options.file.isEmpty ? folder : Console.absolute("")
+        try learnSettings(in: start)
+        if folder != URL(filePath: start).resolvingSymlinksInPath().path {
+            try learnSettings(in: folder)
+        }
+    }
+
+    /// Only a file of variables can add to the environment, and only Compose reads that.
+    private mutating func learnSettings(in folder: String) throws {
+        guard
+            Console.exists("\(folder)/.env") || !envFiles.isEmpty
+                || Console.environment["COMPOSE_ENV_FILES"] != nil
+        else { return }
+        let found = try probe(for: Self.settingNames, in: folder).variables
+        settings.merge(found.filter { !["", Self.probeName].contains($0.value) }) { first, _ in
+            first
+        }
+    }
+
+    /// Whether `COMPOSE_PROJECT_NAME` names a project without a file.
+    var isOnlyNamed: Bool { settings["COMPOSE_PROJECT_NAME"] != nil && files.isEmpty }
+
+    /// The project's name, also if files are missing that only its containers need.
+    func name() throws -> String {
+        if let name = options.projectName ?? settings["COMPOSE_PROJECT_NAME"] { return name }
+        do { return try project().name } catch var failure as CommandFailure {
+            let words =
+                words + ["config", "--format", "json", "--no-interpolate", "--no-env-resolution"]
+            let name = (try? JSONValue(parsing: ask(words, input)))?["name"]?.stringValue
+            if let name, !name.contains("$") { return name }
+            if failure.status == .usage {
+                failure.advice = "correct that, or name the project with -p"
+            }
+            throw failure
+        }
     }
 
     /// The words after `docker`.
@@ -52,9 +99,9 @@ struct Compose: Sendable {
     private var envFiles: [String] { options.envFile.map { "--env-file=\($0)" } }
 
     private var listed: [String] {
-        options.file.isEmpty
-            ? Console.environment["COMPOSE_FILE"]?.split(separator: ":").map { String($0) } ?? []
-            : options.file
+        let separator = settings["COMPOSE_PATH_SEPARATOR"] ?? ":"
+        let named = settings["COMPOSE_FILE"]?.split(separator: separator).map { String($0) }
+        return options.file.isEmpty ? named ?? [] : options.file
     }
 
     /// The paths of its files, which Compose does not print either.
@@ -89,7 +136,7 @@ struct Compose: Sendable {
     mutating func enable(_ profiles: [String]) {
         if options.profile.isEmpty {
             options.profile =
-                Console.environment["COMPOSE_PROFILES"]?.split(separator: ",").map { String($0) }
+                settings["COMPOSE_PROFILES"]?.split { $0 == "," || $0 == " " }.map { String($0) }
                 ?? []
         }
         options.profile += profiles
@@ -104,6 +151,10 @@ struct Compose: Sendable {
                     input,
                     warns: services.isEmpty
                 )
+            ),
+            // The spellings that Compose takes for true.
+            isCompatible: ["1", "t", "true", "y"].contains(
+                settings["COMPOSE_COMPATIBILITY"]?.lowercased()
             )
         )
     }
@@ -117,23 +168,33 @@ struct Compose: Sendable {
         ).split(separator: "\n").map { String($0) }
     }
 
-    /// Learns from a small project of its own what the output for the user's project leaves out.
+    /// Adds what the output for the user's project leaves out.
     func complete(_ around: inout Surroundings, for project: Project) throws {
         if project.variables.isEmpty, project.paths.isEmpty { return around.variables = [:] }
-        let variables = Set(project.variables).map { JSONMember($0, .string("${\($0):-}")) }
+        let found = try probe(for: project.variables, in: around.folder)
+        (around.variables, around.createsPathsByDefault) = (found.variables, found.createsPaths)
+    }
+
+    /// Lets Compose read a small project that quotes these variables.
+    private func probe(
+        for names: [String],
+        in folder: String
+    ) throws -> (variables: [String: String], createsPaths: Bool) {
+        let variables = Set(names).map { JSONMember($0, .string("${\($0):-}")) }
         let service: JSONValue = [
             "image": "none", "volumes": ["/a:/a"], "environment": .object(variables),
         ]
-        let file: JSONValue = ["name": "none", "services": ["a": service]]
-        let words = ["compose", "--file=-", "--project-directory=\(around.folder)"] + envFiles
+        let file: JSONValue = ["name": .string(Self.probeName), "services": ["a": service]]
+        let words = ["compose", "--file=-", "--project-directory=\(folder)"] + envFiles
         let read = try JSONValue(
             parsing: try ask(words + ["config", "--format", "json"], "\(file)")
         )["services"]?["a"]
-        around.createsPathsByDefault =
+        return (
+            [String: String](reading: read?["environment"]).mapValues {
+                $0.replacingText("$$", by: "$")
+            },
             read?["volumes"]?.arrayValue?.first?["bind"]?["create_host_path"] != true
-        around.variables = [String: String](reading: read?["environment"]).mapValues {
-            $0.replacingText("$$", by: "$")
-        }
+        )
     }
 
     /// Whether the client lacks the plugin; one that is only slow to answer is installed.

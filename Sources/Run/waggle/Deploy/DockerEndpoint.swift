@@ -1,3 +1,4 @@
+import FoundationEssentials
 import HTTPAPI
 import JSONWire
 import LinuxSystem
@@ -16,7 +17,8 @@ enum DockerEndpoint {
 
     /// The `config.json` of the user's `docker`.
     static var clientSettings: JSONValue? {
-        let folder = variable("DOCKER_CONFIG") ?? "\(variable("HOME") ?? "")/.docker"
+        let folder =
+            variable("DOCKER_CONFIG") ?? "\(variable("HOME") ?? URL.homeDirectory.path)/.docker"
         return try? JSONValue(
             file: TextFile.bytes(path: folder + "/config.json", bytesMax: 1 << 20)
         )

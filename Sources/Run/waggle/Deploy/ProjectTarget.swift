@@ -14,7 +14,7 @@ struct ProjectTarget: ParsableArguments {
     /// The project's name.
     func name() async throws -> String {
         try await DockerEndpoint.check(against: socket)
-        return try options.projectName ?? Compose(options).project().name
+        return try Compose(options).name()
     }
 
     func run(
@@ -26,15 +26,17 @@ struct ProjectTarget: ParsableArguments {
     ) async throws {
         try await DockerEndpoint.check(against: socket)
         let compose = try Compose(options)
+        let isNamed = options.projectName != nil || compose.isOnlyNamed
+
         // As Compose does, it reads no file for -p, unless -f names one.
-        let readsFile = deletesVolumes && (options.projectName == nil || !options.file.isEmpty)
+        let readsFile = deletesVolumes && (!isNamed || !options.file.isEmpty)
         let project = readsFile ? try compose.project() : nil
         var request = ProjectRequest(
             verb,
-            project: try options.projectName ?? project?.name ?? compose.project().name
+            project: try project?.name ?? compose.name()
         )
         (request.file, request.release) = (project?.file, release)
-        request.folder = options.projectName == nil ? compose.folder : nil
+        request.folder = isNamed ? nil : compose.folder
         request.services = services
         request.deletesVolumes = deletesVolumes
         var engine = Deploy(request)

@@ -25,7 +25,9 @@ extension ServiceMapping {
         let container = keys["container_name"]?.stringValue
         set(label: ServiceLabel.projectContainer, to: container)
         set(label: ServiceLabel.projectService, to: name == name.asSwarmName ? nil : name)
-        let numbered = ["\(shared.project.name)-\(name)-1"]
+        let numbered = Set(["-", shared.project.separator]).sorted().map {
+            [shared.project.name, name, "1"].joined(separator: $0)
+        }
         let aliases =
             (name == name.asSwarmName ? [] : [name])
             + (container.map { [$0] } ?? numbered.filter { $0.count < 64 })
