@@ -237,8 +237,10 @@ package struct ActiveNode: ~Copyable {
             for (task, text) in network.notes(orders.assignment) {
                 work?.handle(.noted(task, problem: text), at: now)
             }
-        case .facts(let facts):
+        case .facts(var facts):
             network.isBlocked = facts.problem != nil
+            // A task that is not stored would be stopped at the next start of the daemon.
+            if facts.problem == nil, lastLook != .open { facts.problem = storage.problem?.text }
             if let addresses = facts.addresses { network.noteTunnel(mtu: addresses.tunnelMTU) }
             if let description = facts.description(isNew: isNew) {
                 session.handle(.described(description), at: now)

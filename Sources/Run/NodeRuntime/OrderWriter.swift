@@ -30,7 +30,10 @@ final class OrderWriter: Sendable {
                 post(.stored(NodeFault(error)))
             }
         }
-        if (try? PinnedThread(name: "waggle-orders", body: run)) == nil { run() }
+        // A node that cannot create a thread cannot start a task either.
+        do { _ = try PinnedThread(name: "waggle-orders", body: run) } catch {
+            post(.stored(NodeFault(error)))
+        }
     }
 
     /// Waits for a write that has begun, and ends all others.

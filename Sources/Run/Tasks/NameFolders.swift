@@ -32,10 +32,7 @@ package struct NameFolders: Sendable {
     /// Writes the files as dockerd does for this `HostConfig`; those that exist change in place.
     func write(for id: TaskID, like host: JSONValue, _ engine: EngineClient) async throws {
         let hosts = try await Self.hosts(host["ExtraHosts"].texts, engine)
-        try FileManager.default.createDirectory(
-            atPath: folder(id),
-            withIntermediateDirectories: true
-        )
+        try DurableFile.makeDirectories(folder(id), mode: 0o755)
         for (name, text) in zip(
             Self.names,
             [hosts, try Self.resolvConf(host, engine.settings), ""]

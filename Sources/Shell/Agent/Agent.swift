@@ -154,7 +154,11 @@ package final class Agent: Sendable {
             fix: "systemctl restart \(engine.isPodman ? "podman" : "containerd docker")"
         )
         let timeout = Self.hangSeconds * 1_000
-        var describedAt = ContinuousClock.now
+        let broken = Complaint(
+            "the container engine has had no containerd for \(Self.hangSeconds) s",
+            fix: "systemctl restart containerd"
+        )
+        var (describedAt, runtimeAt) = (ContinuousClock.now, ContinuousClock.now)
         // The sleep only throws when the task is cancelled.
         while (try? await Task.sleep(for: status.isHung ? .seconds(1) : Self.describePeriod)) != nil
         {
@@ -165,11 +169,12 @@ package final class Agent: Sendable {
                     // Any answer will do, and this one is not JSON.
                     _ = try await engine.get("/_ping", timeoutMilliseconds: timeout)
                 } else {
-                    description = try await engine.currentDescription(
+                    let found = try await engine.currentDescription(
                         node,
                         timeoutMilliseconds: timeout
                     )
-                    describedAt = .now
+                    (description, describedAt) = (found.description, .now)
+                    if found.hasRuntime { runtimeAt = describedAt }
                 }
             } catch .lost(.timeout) {
                 isHung = true
@@ -177,11 +182,12 @@ package final class Agent: Sendable {
                 // The end of the events tells when the engine is away.
                 continue
             } catch {}
+            let isBroken = runtimeAt + .seconds(Self.hangSeconds) <= describedAt
             shared.withLock { [description, isHung] shared in
                 if Task.isCancelled { return }
                 shared.status.description = description ?? shared.status.description
-                shared.status.problem = isHung ? hung : nil
-                shared.status.isHung = isHung
+                shared.status.problem = isHung ? hung : isBroken ? broken : nil
+                shared.status.isHung = isHung || isBroken
             }
         }
     }

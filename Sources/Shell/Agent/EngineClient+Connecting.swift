@@ -45,11 +45,9 @@ extension EngineClient {
     func currentDescription(
         _ node: AgentNode,
         timeoutMilliseconds: Int64
-    ) async throws(EngineFault) -> NodeDescription {
-        try await description(
-            try await get("/info", timeoutMilliseconds: timeoutMilliseconds),
-            node
-        )
+    ) async throws(EngineFault) -> (description: NodeDescription, hasRuntime: Bool) {
+        let info = try await get("/info", timeoutMilliseconds: timeoutMilliseconds)
+        return (try await description(info, node), info["ContainerdCommit"]?["ID"] != "N/A")
     }
 
     private func description(

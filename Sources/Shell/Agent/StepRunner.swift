@@ -1,3 +1,4 @@
+import LinuxSystem
 import HTTPClient
 import JSONWire
 import SwarmCore
@@ -123,6 +124,7 @@ struct StepRunner: Sendable {
             ? try own.container(mode: mode, relabelling: files)
             : try own.container(mode: mode, files)
         body = engine.settings.rotatingLogs(of: body)
+        if task.template.value.serviceAnnotations.isProject { body = withoutMissingZone(body) }
         if let first = networks.first { body = own.placing(body, on: first) }
         if let image = try await exactImage(own.spec, of: task), image != own.spec.image {
             body["Labels"]?[ContainerLabel.imageName] = .string(own.spec.image)
@@ -132,6 +134,24 @@ struct StepRunner: Sendable {
         return try await engine.with(networks) {
             try await engine.create(task.engineName, whole, for: task.containerTask)
         }
+    }
+
+    /// A project's service that mounts the node's time zone may run on a node that has no such file.
+    private func withoutMissingZone(_ body: JSONValue) -> JSONValue {
+        var body = body
+        let mounts = (body["HostConfig"]?["Mounts"]?.arrayValue ?? []).filter { mount in
+            guard mount["Type"] == "bind", let path = mount["Source"]?.stringValue,
+                path.isOfTimeZone
+            else { return true }
+            do throws(SystemError) {
+                _ = try FileIdentity(path: engine.settings.root.ownPath(of: path))
+            } catch {
+                return !error.isNoSuchFile
+            }
+            return true
+        }
+        body["HostConfig"]?["Mounts"] = .array(mounts)
+        return body
     }
 
     private func start(_ container: String, of task: SwarmTask) async throws -> Work.StepEnd {

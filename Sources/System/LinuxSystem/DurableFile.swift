@@ -83,7 +83,8 @@ package enum DurableFile {
         try sync(directory.raw, path)
     }
 
-    static func makeDirectories(_ path: String, mode: mode_t = 0o700) throws(SystemError) {
+    /// Creates a directory, and those above it.
+    package static func makeDirectories(_ path: String, mode: mode_t = 0o700) throws(SystemError) {
         var made = path.hasPrefix("/") ? "/" : ""
         for part in path.split(separator: "/") {
             made += made.isEmpty || made.hasSuffix("/") ? part : "/" + part

@@ -93,9 +93,9 @@ extension ServiceMapping {
     /// Notes what follows from a bind mount.
     private func use(_ path: String, at target: String, isWritten: Bool, creates: Bool) {
         let found = around.paths[path] ?? .missing
-        // Each node has its own time zone.
-        if case .file = found, ["/etc/localtime", "/etc/timezone"].contains(path) { return }
-        if found != .missing, path.hasPrefix("/usr/share/zoneinfo") { return }
+        if path.isOfTimeZone, found != .missing, found != .other || path.hasPrefix("/usr") {
+            return
+        }
         tie("it mounts \(path)")
         if path.isEngineSocket {
             hasDockerSocket = true
