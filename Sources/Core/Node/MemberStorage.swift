@@ -18,8 +18,14 @@ struct MemberStorage {
     private(set) var problem: Complaint?
     private(set) var nextAttempt = Moment.distantFuture
 
+    /// The writes that have not ended; they end in their order.
+    var writes = 0
+
     /// Notes the result of a write; returns a line for the log if it is news.
     mutating func note(_ fault: NodeFault?, at now: Moment) -> NodeLog? {
+        writes = max(writes - 1, 0)
+        // Only the last one has the current member.
+        if writes > 0 { return nil }
         let old = problem
         guard let fault else {
             (hasNewRole, problem, nextAttempt) = (false, nil, .distantFuture)
@@ -38,6 +44,6 @@ struct MemberStorage {
     mutating func takeAttempt(isPossible: Bool, at now: Moment) -> Bool {
         guard nextAttempt <= now else { return false }
         nextAttempt = now.advanced(milliseconds: NodeLifecycle.Rules.retry)
-        return isPossible
+        return isPossible && writes == 0
     }
 }

@@ -74,7 +74,7 @@ package struct NodeLifecycle: ~Copyable, Engine {
         case .stored(let fault): if let line = storage.note(fault, at: now) { put(.log(line)) }
         case .node(.facts(var facts)):
             // Managers retire the old root once each node has told them of its new certificate.
-            if storage.problem == nil { storage.tls = facts.tls }
+            if storage.problem == nil, storage.writes == 0 { storage.tls = facts.tls }
             (facts.tls, facts.problems) = (storage.tls, tracker.report)
             node?.handle(.facts(facts), at: now)
             tracker.note(retries, at: now)
@@ -134,7 +134,10 @@ package struct NodeLifecycle: ~Copyable, Engine {
         }
     }
 
-    mutating func put(_ output: Output) { outputs.append(output) }
+    mutating func put(_ output: Output) {
+        if case .store = output { storage.writes += 1 }
+        outputs.append(output)
+    }
 
     mutating func log(_ level: NodeLog.Level, _ text: String, why: String? = nil) {
         put(.log(NodeLog(level, text, why: why)))
@@ -143,7 +146,8 @@ package struct NodeLifecycle: ~Copyable, Engine {
     private mutating func settle(at now: Moment) {
         takeOutputs()
         steps.due = .distantFuture
-        while steps.running == nil, advance(at: now) { takeOutputs() }
+        // A step may read or delete the file that is being written.
+        while steps.running == nil, storage.writes == 0, advance(at: now) { takeOutputs() }
         if node == nil { tracker = ProblemTracker() }
         answerWaiters(at: now)
     }

@@ -51,6 +51,7 @@ package struct Daemon: Sendable {
         let sockets = APISockets(configuration.api, taking: &passed)
         let inherited = passed
         let logger = Self.logger(configuration.log)
+        defer { LogQueue.standardError.flush() }
         Host.raiseDescriptorLimit()
         HTTPClient.prepare()
         for warning in configuration.warnings { logger.warning("\(warning)") }
@@ -109,6 +110,8 @@ package struct Daemon: Sendable {
                 "shutdown timed out; exiting now",
                 metadata: ["while": "\(step.rawValue)"]
             )
+            LogQueue.standardError.flush()
+
             // Exit with success: after a failure the service manager would restart the daemon.
             Host.exit()
         }
@@ -121,6 +124,7 @@ package struct Daemon: Sendable {
         let services = DaemonServices(api: api, reload: reload, balance: balance, ends: ends)
         let problems = try await loop.perform { state in Reports.problems(state) }
         for problem in problems { logger.warning("\(problem.text)") }
+        LogQueue.standardError.flush()
         StandardStream.output.write(
             "ready node=\(configuration.nodeName) socket=\(configuration.api.socket)"
                 + " version=\(WaggleVersion.text)\n"

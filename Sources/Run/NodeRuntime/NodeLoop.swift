@@ -13,7 +13,7 @@ import Waiting
 
 /// The node's thread: it passes inputs to the engine and carries out its outputs.
 ///
-/// It waits for the disk only to store certificates, and when a node starts or stops; steps run as tasks.
+/// It waits for the disk only when a node starts or stops; steps run as tasks.
 struct NodeLoop: ~Copyable {
     /// What this thread has of a running node.
     private struct Running: ~Copyable {
@@ -37,6 +37,7 @@ struct NodeLoop: ~Copyable {
     private var step: (id: NodeLifecycle.StepID, task: Task<Void, Never>)?
     private var replies: [NodeLifecycle.CommandID: CheckedContinuation<NodeFault?, Never>] = [:]
     private var commandCount: NodeLifecycle.CommandID = 0
+    private var lastStore: Task<Void, Never>?
 
     init(_ steps: NodeSteps, _ poller: consuming Poller, _ published: Watched<NodeDriver.Status>) {
         self.steps = steps
@@ -189,13 +190,15 @@ struct NodeLoop: ~Copyable {
     }
 
     private mutating func store(_ member: Member) {
-        var fault: NodeFault?
-        do {
-            try folder.write(member)
-        } catch {
-            fault = NodeFault(error)
+        lastStore = Task { [earlier = lastStore, folder, inbox = steps.inbox] in
+            await earlier?.value
+            do {
+                try await onThread { try folder.write(member) }
+                inbox.post(.input(.stored(nil)))
+            } catch {
+                inbox.post(.input(.stored(NodeFault(error))))
+            }
         }
-        engine.handle(.stored(fault), at: Clock.now())
     }
 
     private func renew(_ member: Member) {

@@ -70,7 +70,7 @@ package struct NameFolders: Sendable {
     /// Stores that time; it blocks the thread.
     func note(lastStart: String, before task: SwarmTask) throws {
         let folder = "\(path)/\(task.containerTask)"
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+        try DurableFile.makeDirectories(folder, mode: 0o755)
         try DurableFile.replace(folder + "/run", with: Array("\(task.id)\n\(lastStart)\n".utf8))
     }
 

@@ -19,23 +19,25 @@ struct LineLogHandler: LogHandler {
         set { metadata[key] = newValue }
     }
 
-    func log(event: LogEvent) {
-        let details = metadata.merging(event.metadata ?? [:]) { $1 }.sorted { $0.key < $1.key }
+    func log(event: LogEvent) { LogQueue.standardError.add { line(of: event, after: $0) } }
+
+    private func line(of event: LogEvent, after dropped: Int) -> String {
+        var all = metadata.merging(event.metadata ?? [:]) { $1 }
+        if dropped > 0 { all["droppedLines"] = "\(dropped)" }
+        let details = all.sorted { $0.key < $1.key }
         switch format {
         case .text:
             let pairs = details.map { " \($0.key)=\(Self.quoted("\($0.value)"))" }.joined()
             let now = JSONValue.time(nanoseconds: Clock.unixSeconds() * 1_000_000_000)
             let time = Self.isFile ? " time=\(now.stringValue ?? "")" : ""
-            StandardStream.error.write(
-                "\(event.level) \(event.message)\(pairs)\(time)".printable() + "\n"
-            )
+            return "\(event.level) \(event.message)\(pairs)\(time)".printable() + "\n"
         case .json:
             var line: JSONValue = [
                 "time": .integer(Clock.unixSeconds()), "level": .string(event.level.rawValue),
                 "message": .string("\(event.message)"),
             ]
             for (key, value) in details { line[key] = .string("\(value)") }
-            StandardStream.error.write(String(decoding: line.bytes, as: UTF8.self) + "\n")
+            return String(decoding: line.bytes, as: UTF8.self) + "\n"
         }
     }
 
