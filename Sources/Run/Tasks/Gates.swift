@@ -96,10 +96,7 @@ package final class Gates: Sendable {
         if FileManager.default.fileExists(atPath: String(file)) { return }
         try await onThread { [folder] () throws in
             // Any user in a container has to see the file.
-            try FileManager.default.createDirectory(
-                atPath: folder + "/presence",
-                withIntermediateDirectories: true
-            )
+            try DurableFile.makeDirectories(folder + "/presence", mode: 0o755)
             try FileManager.default.setAttributes(
                 [.posixPermissions: 0o755],
                 ofItemAtPath: folder + "/presence"

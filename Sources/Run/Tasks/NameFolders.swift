@@ -48,10 +48,7 @@ package struct NameFolders: Sendable {
             exists(folder(id)) || exists("\(path)/\(id)/\(target)")
         else { return }
         if !exists("\(path)/\(id)/\(target)") {
-            try files.createDirectory(
-                atPath: "\(path)/\(id)/docker/containers",
-                withIntermediateDirectories: true
-            )
+            try DurableFile.makeDirectories("\(path)/\(id)/docker/containers", mode: 0o755)
             try files.moveItem(atPath: folder(id), toPath: "\(path)/\(id)/\(target)")
         }
         if !exists(folder(id)) {

@@ -57,7 +57,7 @@ package final class NodeContainers: Sendable {
         )
         folders = TaskFolders(of: node.id, in: settings.runtimeDirectory)
         gates = Gates(stateDirectory: folder.stateDirectory)
-        images = ImageStore(platform: node.platform)
+        images = ImageStore(platform: node.platform, folder: folder.path)
         standalone = StandaloneContainers(
             orders,
             folder,

@@ -92,6 +92,14 @@ struct TaskConnections: TaskHost {
         try await own.images.reference(for: spec, orCopyOf: builds, engine, pull: pull)
     }
 
+    func recordPull(
+        of image: String,
+        _ engine: EngineClient,
+        pull: () async throws -> Void
+    ) async throws {
+        try await own.images.collector.record(image, engine, pull: pull)
+    }
+
     func checkStart(_ task: SwarmTask, _ engine: EngineClient) async throws {
         if !task.isAttachment, own.folder.isHeld { throw TaskNotReady("\(SwarmFolder.holdReason)") }
         try await own.volumes.check(task, engine)

@@ -187,6 +187,10 @@ struct StepRunner: Sendable {
 
     /// Pulls an image, but uses the one that is there if its digest is given or the pull fails.
     private func pull(_ spec: ContainerSpec) async throws {
+        try await host.recordPull(of: spec.image, engine) { try await fetch(spec) }
+    }
+
+    private func fetch(_ spec: ContainerSpec) async throws {
         let isPresent = try await engine.hasImage(spec.image)
         if isPresent, spec.image.contains("@") || engine.isPodman && Podman.isOwn(spec.image) {
             return

@@ -40,6 +40,13 @@ package protocol TaskHost: Sendable {
         _ engine: EngineClient,
         pull: () async throws -> Void
     ) async throws -> String
+    /// Runs `pull`, and remembers an image that it brings.
+    func recordPull(
+        of image: String,
+        _ engine: EngineClient,
+        pull: () async throws -> Void
+    ) async throws
+
     /// Throws `TaskNotReady` while the task must not start, as on another volume than expected.
     func checkStart(_ task: SwarmTask, _ engine: EngineClient) async throws
     /// Writes the task's secrets and configs to where the engine finds them, and returns their mounts.

@@ -113,6 +113,14 @@ package final class FakeManagers: Sendable {
         }
 
         func findBuild(_ spec: ContainerSpec, _: EngineClient) -> String { spec.image }
+        func recordPull(
+            of image: String,
+            _ engine: EngineClient,
+            pull: () async throws -> Void
+        ) async throws {
+            try await pull()
+        }
+
         func checkStart(_: SwarmTask, _: EngineClient) {}
         func adjust(_ body: JSONValue, _: SwarmTask, _: EngineClient) -> JSONValue { body }
         func prepare(_: SwarmTask, _: String, _: EngineClient) {}

@@ -15,6 +15,8 @@ package struct MachineState: Hashable, Sendable, Codable {
         package let limit: UInt64
         /// Of a disk that counts them.
         package var freeInodes: UInt64?
+        /// Of an engine's disk that is filling.
+        package var contents: DiskContents?
 
         package init(_ name: String, used: UInt64, limit: UInt64) {
             self.name = name
@@ -31,9 +33,12 @@ package struct MachineState: Hashable, Sendable, Codable {
                 limit: try fields.decode(UInt64.self, forKey: .limit)
             )
             freeInodes = try fields.decodeIfPresent(UInt64.self, forKey: .freeInodes)
+            contents = try fields.decodeIfPresent(DiskContents.self, forKey: .contents)
         }
 
         var percent: Int { limit == 0 ? 0 : Int(Double(used) / Double(limit) * 100) }
+        /// Whether it is a problem.
+        package var isFilling: Bool { percent >= 90 }
     }
 
     package var version = ""
@@ -104,16 +109,18 @@ package struct MachineState: Hashable, Sendable, Codable {
                     "the disk of \(disk.name) has \(inodes) free inodes",
                     fix: "remove files there"
                 )
-            } else if disk.percent >= 90, disk.limit - disk.used < 2 << 30 {
+            } else if disk.isFilling {
                 let free = "\((disk.limit - disk.used) >> 20) MiB are free"
+                let contents = disk.contents?.complaint(used: disk.used)
                 add(
                     .disk,
-                    "the disk of \(disk.name) is \(disk.percent) % full, \(free)",
-                    fix: "free space there"
+                    "the disk of \(disk.name) is \(disk.percent) % full, \(free)"
+                        + (contents.map { ": \($0.cause)" } ?? ""),
+                    fix: contents?.fix ?? "free space there; 'du -xh -d 2' shows what takes it"
                 )
             }
         }
-        for table in tables where table.percent >= 90 {
+        for table in tables where table.isFilling {
             add(
                 .tables,
                 "\(table.used) of \(table.limit) entries are in use; new connections fail at the limit",

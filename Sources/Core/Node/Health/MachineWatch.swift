@@ -7,6 +7,12 @@ package struct MachineWatch: Sendable {
     private static let needMilliseconds: UInt64 = 600_000
     private static let periodMilliseconds: UInt64 = 50_000
 
+    /// What a manager says of a filling disk; the machine's own finding says more.
+    package static let fillingJournal = Complaint(
+        "this manager's disk is nearly full, so it leads only if no other can",
+        fix: "free space on the disk of the state directory"
+    )
+
     /// What is listed.
     package private(set) var problems: [Problem] = []
     /// What has failed once; a lost datagram or a tool that is being upgraded is no problem yet.
@@ -59,7 +65,9 @@ package struct MachineWatch: Sendable {
 
     /// The node's other problems with these, and each fact once.
     package func adding(to listed: [Problem], at now: Moment) -> [Problem] {
-        listed.filter { $0.kind != .noUpstreams || needsUpstream(at: now) }
+        let isFilling = problems.contains { $0.kind == .disk }
+        return listed.filter { $0.kind != .noUpstreams || needsUpstream(at: now) }
+            .filter { !isFilling || $0.complaint != Self.fillingJournal }
             + problems.filter { $0.kind != .disk || !listed.contains { $0.kind == .noDisk } }
     }
 }

@@ -101,7 +101,7 @@ extension NodeDescription {
         }
     }
 
-    /// Changes when the node loses a build, so that the leader asks it at once.
+    /// Changes when the node loses a build, or its disk begins to fill, so that the leader asks it at once.
     package var lostImages: Int {
         get { self[.lostImages].flatMap { Int($0) } ?? 0 }
         set { self[.lostImages] = newValue == 0 ? nil : "\(newValue)" }

@@ -23,6 +23,8 @@ package struct ImageCourier: Engine, Sendable {
         package var keepsOthers: Bool?
         /// The digests of the builds that its tasks wait for, and that no node has.
         package var lost: [String]?
+        /// The `neededImages`, for a node whose disk is filling.
+        package var images: [String]?
     }
 
     /// A node's answer.
@@ -32,9 +34,12 @@ package struct ImageCourier: Engine, Sendable {
         /// Whether it has copies that it could not remove yet.
         package let hasLeftovers: Bool
 
-        /// Takes the two parts of the answer.
-        package init(digests: Set<String>, hasLeftovers: Bool) {
-            (self.digests, self.hasLeftovers) = (digests, hasLeftovers)
+        /// Whether it has to remove pulled images; nil from an older node.
+        package let isFull: Bool?
+
+        /// Takes the parts of the answer.
+        package init(digests: Set<String>, hasLeftovers: Bool, isFull: Bool? = nil) {
+            (self.digests, self.hasLeftovers, self.isFull) = (digests, hasLeftovers, isFull)
         }
     }
 
@@ -100,6 +105,8 @@ package struct ImageCourier: Engine, Sendable {
         var generation = 0
         var isAsked = false
         var hasFailed = false
+        /// Whether its last survey has named the needed images.
+        var knowsImages = false
         var lostImages = 0
         var answeredAt: Moment
         var obstacles: [String: BuildStatus] = [:]
@@ -138,7 +145,11 @@ package struct ImageCourier: Engine, Sendable {
             holders[node]?.hasFailed = stock == nil
             let used = demand.builds.keys.sorted().map(\.digest)
             holders[node]?.stock = stock.map {
-                Stock(digests: $0.digests.intersection(used), hasLeftovers: $0.hasLeftovers)
+                Stock(
+                    digests: $0.digests.intersection(used),
+                    hasLeftovers: $0.hasLeftovers,
+                    isFull: $0.isFull
+                )
             }
         case .progressed(let copy): if deadlines[copy] != nil { extend(copy, at: now) }
         case .copied(let copy, let failure): finish(copy, failure, at: now)
@@ -339,6 +350,7 @@ package struct ImageCourier: Engine, Sendable {
     /// The time between two surveys; nil if the node is known to have nothing.
     private func pause(of holder: Holder, isWaiting: Bool, _ isSearching: Bool) -> UInt64? {
         if isWaiting { return Rules.waitingMilliseconds }
+        if holder.stock?.isFull == true { return holder.knowsImages ? Rules.searchMilliseconds : 0 }
         if demand.builds.isEmpty {
             return holder.stock?.hasLeftovers == false ? nil : Rules.restMilliseconds
         }
@@ -369,6 +381,9 @@ package struct ImageCourier: Engine, Sendable {
         let lost = obstacles.filter { if case .lost = $0.value { true } else { false } }.keys
             .sorted()
         if !lost.isEmpty { survey.lost = lost }
+        if holders[node.id]?.stock?.isFull == true { survey.images = demand.state.neededImages }
+        holders[node.id]?.knowsImages = survey.images != nil
+
         holders[node.id]?.isAsked = true
         holders[node.id]?.generation = generation
         holders[node.id]?.obstacles = obstacles

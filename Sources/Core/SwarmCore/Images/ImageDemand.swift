@@ -19,8 +19,7 @@ struct ImageDemand: Sendable {
     /// The nodes that can take part, managers first.
     private(set) var nodes: [Node] = []
 
-    private(set) var table = BuildTable()
-    private(set) var isRestored = false
+    private(set) var state = ClusterState()
     /// Whether each node is known to be up or down.
     private(set) var isSettled = false
     /// The specs that name each build, with their services' current ones.
@@ -37,8 +36,7 @@ struct ImageDemand: Sendable {
             $0.status.state == .ready && $0.takesCalls && $0.description?.problem == nil
         }
         nodes = able.filter { $0.role == .manager } + able.filter { $0.role != .manager }
-        table = state.builds
-        isRestored = state.volumes.common.isRestored
+        self.state = state
         isSettled = !state.nodes.contains {
             ![.ready, .down].contains($0.value.value.status.state)
         }
@@ -83,6 +81,9 @@ struct ImageDemand: Sendable {
 
         (self.needs, self.awaited) = (needs.union(awaited).sorted(), awaited.sorted())
     }
+
+    var table: BuildTable { state.builds }
+    var isRestored: Bool { state.volumes.common.isRestored }
 
     /// Whether a node may get a spare copy.
     func allows(_ node: Node, toKeep build: ImageBuild) -> Bool {

@@ -136,11 +136,7 @@ extension JournalSpace {
         let advice = "free space in the state directory"
         return switch self {
         case .enough: nil
-        case .low:
-            Complaint(
-                "this manager's disk is nearly full, so it leads only if no other can",
-                fix: advice
-            )
+        case .low: MachineWatch.fillingJournal
         case .scarce:
             Complaint("this manager's disk is full, so it accepts only removals", fix: advice)
         case .exhausted: Complaint("this manager's disk is full, and its Raft log too", fix: advice)

@@ -1,3 +1,4 @@
+import Transfers
 import Agent
 import Base
 import DockerWire
@@ -75,6 +76,9 @@ package struct NodeChecks {
 
     private mutating func checkMachine() async {
         let isConnected = swarm.parts?.agent?.engine != nil
+        if let parts = swarm.parts, let engine = parts.agent?.engine {
+            parts.images.checkDisk(engine)
+        }
         if !isConnected { engine = nil }
         guard swarm.checks.withMachine({ $0.isDue(at: Clock.now()) }) else { return }
         if isConnected, engine == nil, let directory = await swarm.engine.examine().directory {
@@ -95,7 +99,8 @@ package struct NodeChecks {
         }) {
             machine.upstreams = await checks.upstreams()
         }
-        machine.known = engine.map { checks.engineFindings(pools: $0.pools) } ?? []
+        machine.known += engine.map { checks.engineFindings(pools: $0.pools) } ?? []
+        await checks.explainDisks(of: &machine)
         checks.note(machine)
     }
 }

@@ -58,6 +58,8 @@ struct NodeExaminer: Sendable {
         machine.known += checks.engineFindings(
             pools: engine.problem == nil ? await swarm.engine.addressPools() : nil
         )
+        await checks.explainDisks(of: &machine)
+
         let noted = checks.note(machine)
         if engine.isBusy, swarm.parts?.agent?.status.isHung != true {
             machine.isEngineBusy = true

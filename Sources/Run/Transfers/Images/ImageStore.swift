@@ -30,6 +30,7 @@ package final class ImageStore: Sendable {
         /// The images of the builds in use, and how often one of them has lost a tag.
         var usedIDs: Set<String> = []
         var losses = 0
+        var isFull = false
 
         subscript(build: ImageBuild) -> BuildStatus? {
             progress[build.digest] ?? obstacles[build.digest]
@@ -43,8 +44,21 @@ package final class ImageStore: Sendable {
     private let facts = Mutex<[String: Facts]>([:])
     private let names = Mutex<[String]>([])
 
-    /// `platform`: the node's own.
-    package init(platform: Platform) { self.platform = platform }
+    /// The images that are pulled.
+    package let collector: ImageCollector
+
+    /// `platform`: the node's own. `folder`: its folder `cluster`.
+    package init(platform: Platform, folder: String? = nil) {
+        (self.platform, collector) = (platform, ImageCollector(in: folder))
+    }
+
+    /// Lets the leader know, by a survey, when the engine's disk begins to fill.
+    package func checkDisk(_ engine: EngineClient) {
+        guard case let isFull = collector.isFull(engine), isFull != notes.value.isFull else {
+            return
+        }
+        notes.change { ($0.isFull, $0.losses) = (isFull, $0.losses + (isFull ? 1 : 0)) }
+    }
 
     /// Adds what the scheduler has to know of the node's images.
     package func describe(_ description: inout NodeDescription) {
@@ -236,9 +250,12 @@ package final class ImageStore: Sendable {
         let awaited = order.awaited.prefix(100).map { ($0, found[$0.digest] != nil) }
         notes.change { ($0.awaited, $0.usedIDs) = (Dictionary(awaited) { $1 }, Set(found.values)) }
         await cleanUp(listed, order, engine)
+        if let needed = order.images { try await collector.collect(sparing: needed, engine) }
+        checkDisk(engine)
         return ImageCourier.Stock(
             digests: Set(found.keys),
-            hasLeftovers: !tagged.isSubset(of: found.keys)
+            hasLeftovers: !tagged.isSubset(of: found.keys),
+            isFull: notes.value.isFull
         )
     }
 
@@ -269,8 +286,14 @@ package final class ImageStore: Sendable {
         }
     }
 
-    /// Counts the builds in use that are removed at the engine's socket, until its task is cancelled.
-    package func watch(_ engine: @Sendable () -> EngineClient?) async {
+    /// Follows what users do with builds and pulled images at the engine's socket, until its task is cancelled.
+    package func watch(_ engine: @escaping @Sendable () -> EngineClient?) async {
+        async let collecting: Void = collector.run(engine)
+        await countLosses(engine)
+        await collecting
+    }
+
+    private func countLosses(_ engine: @Sendable () -> EngineClient?) async {
         let filters = Percent.encode("\(["type": ["image"]] as JSONValue)")
         // After the events have ended, the next survey opens them again.
         for await notes in notes.values() where !notes.usedIDs.isEmpty {
