@@ -36,6 +36,10 @@ package struct ServiceMemory: Hashable, Sendable {
     package var runFailure = ""
     /// That of a job's longest successful run.
     package var longestRun = Duration.zero
+    /// Its failed tasks, of all versions.
+    package var failureCount: UInt64 = 0
+    /// When a job's last successful run has ended.
+    package var lastSuccess: Timestamp?
 
     /// The memory of a new service.
     package init() {}
@@ -72,13 +76,15 @@ extension ClusterState {
     /// Remembers a task that has just failed, unless an operator, a reboot or an update has ended it.
     mutating func noteFailure(of task: SwarmTask, _ stamp: Stamp) {
         guard rulesVersion >= .stops, task.desired < .shutdown, task.outsideStop == nil,
-            task.jobIteration == nil,
-            let old = task.service.flatMap({ services[$0] }), old.value.keeps(task.template)
+            let old = task.service.flatMap({ services[$0] })
         else { return }
         var (new, memory) = (old.value, old.value.memory ?? ServiceMemory())
-        memory.add(task, of: new, at: stamp.time)
+        if task.observed == .failed, task.jobIteration == nil, old.value.keeps(task.template) {
+            memory.add(task, of: new, at: stamp.time)
+        }
+        if rulesVersion >= .keptData { memory.failureCount &+= 1 }
         new.memory = memory
-        if memory != old.value.memory { write(new, over: old, stamp) }
+        if memory != old.value.memory ?? ServiceMemory() { write(new, over: old, stamp) }
     }
 
     /// A job's memory with the result of its current run, if that has one.
@@ -94,6 +100,7 @@ extension ClusterState {
             tasks.count >= job.spec.replicaCount, tasks.allSatisfy({ $0.observed == .complete })
         {
             memory.runFailure = ""
+            if rulesVersion >= .keptData { memory.lastSuccess = end }
             memory.longestRun = max(
                 memory.longestRun,
                 end.duration(since: job.jobStatus?.lastExecution ?? end)

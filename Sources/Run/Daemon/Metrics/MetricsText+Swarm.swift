@@ -108,7 +108,40 @@ extension MetricsText {
                 .map { Sample([("service", $0.key)], $0.value.count) }
         )
         writeHealth(manager)
+        write(manager.services)
         write(manager.port)
+    }
+
+    private mutating func write(_ services: [ServiceFigures]) {
+        func samples(_ value: (ServiceFigures) -> Int?) -> [Sample] {
+            services.compactMap { service in
+                value(service).map { Sample([("service", service.name)], $0) }
+            }
+        }
+        writer.family(
+            "waggle_service_replicas_desired",
+            .gauge,
+            "Replicas that a service should have running.",
+            samples(\.replicas?.desired)
+        )
+        writer.family(
+            "waggle_service_replicas_healthy",
+            .gauge,
+            "Replicas that run, and have passed their health check if they have one.",
+            samples(\.replicas?.healthy)
+        )
+        writer.family(
+            "waggle_service_failures_total",
+            .counter,
+            "Tasks of a service that have failed or were rejected.",
+            samples { Int(clamping: $0.failures) }
+        )
+        writer.family(
+            "waggle_job_last_success_timestamp_seconds",
+            .gauge,
+            "When a job's last successful run has ended; 0 if it has had none.",
+            samples { $0.lastSuccess.map { Int($0.nanoseconds / 1_000_000_000) } }
+        )
     }
 
     private mutating func writeHealth(_ manager: SwarmReading.Manager) {

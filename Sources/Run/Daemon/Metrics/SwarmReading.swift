@@ -20,6 +20,8 @@ struct SwarmReading: Sendable {
         var nodeProblems: [String: Int?] = [:]
         var serviceProblems: [String: Int] = [:]
         var shortfalls: [Shortfall] = []
+        /// Only the leader has them, so that a sum over all managers is right.
+        var services: [ServiceFigures] = []
     }
 
     var manager: Manager?

@@ -40,7 +40,8 @@ extension NodeRuntime {
                     state.allNodes.map { ($0.hostname, health.byNode[$0.id]?.count) }
                 ) { $0 ?? $1 == nil ? nil : ($0 ?? 0) + ($1 ?? 0) },
                 serviceProblems: health.byService.mapValues(\.count),
-                shortfalls: manager.shortfalls
+                shortfalls: manager.shortfalls,
+                services: manager.isLeading ? state.serviceFigures : []
             )
         }
         return reading

@@ -7,6 +7,8 @@ extension ServiceMemory: WireMessage {
         coder.messages(1, &slots)
         coder.text(2, &runFailure)
         coder.duration(3, &longestRun)
+        coder.number(4, &failureCount)
+        coder.time(5, &lastSuccess)
     }
 }
 

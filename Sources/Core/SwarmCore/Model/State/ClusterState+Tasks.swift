@@ -142,7 +142,7 @@ extension ClusterState {
             task.enter(status.state, stamp)
         }
         write(new, over: old, stamp)
-        if status.state == .failed { noteFailure(of: new.value, stamp) }
+        if [.failed, .rejected].contains(status.state) { noteFailure(of: new.value, stamp) }
         if status.state.isTerminal { noteEnd(of: new.value, stamp) }
         if rulesVersion >= .volumes {
             if state < .running, new.value.template.value.hasMounts {
