@@ -93,6 +93,8 @@ package struct ServiceRoutes: Sendable {
                 )
             }
             services = [one]
+        } else {
+            services = services.filter(Rebalance.includes)
         }
         if !services.isEmpty {
             _ = try await swarm.manager?.propose(
@@ -100,6 +102,13 @@ package struct ServiceRoutes: Sendable {
                 mayUseReservedDisk: false
             )
         }
-        return ["services": .strings(services.map(\.name).sorted())]
+        let moves = Rebalance.forecast(for: services, in: state).map { move -> JSONValue in
+            [
+                "task": .string("\(move.service).\(move.slot)"),
+                "from": .string(state.hostname(of: move.from)),
+                "to": .string(state.hostname(of: move.to)),
+            ]
+        }
+        return ["services": .strings(services.map(\.name).sorted()), "moves": .array(moves)]
     }
 }

@@ -48,7 +48,8 @@ struct RebalanceCommand: AsyncParsableCommand {
         discussion: "Tasks move one by one in the background; watch them with 'docker service ps'."
     )
 
-    @Argument(help: "Service to rebalance; all replicated ones by default.") var service: String?
+    @Argument(help: "Service to rebalance (default: all that stay available meanwhile).")
+    var service: String?
     @OptionGroup var json: JSONFlag
     @OptionGroup var socket: SocketOption
 
@@ -57,13 +58,15 @@ struct RebalanceCommand: AsyncParsableCommand {
         let query = service.map { [APIRequest.Parameter("service", $0)] } ?? []
         let response = try await daemon.send("POST", ["swarm", "rebalance"], query: query)
         try daemon.print(response, asJSON: json.json) { document in
-            let names = (document["services"]?.arrayValue ?? []).map { Table.cell($0) }
-            if !names.isEmpty {
-                Console.complain(
-                    "note: tasks move one by one, which takes a while; see 'docker service ps'"
-                )
+            let moves = document["moves"]?.arrayValue ?? []
+            if moves.isEmpty { return "nothing to move" }
+            Console.complain(
+                "note: tasks move one by one, which takes a while; see 'docker service ps'"
+            )
+            return moves.map {
+                "\(Table.cell($0["task"])): \(Table.cell($0["from"])) -> \(Table.cell($0["to"]))"
             }
-            return names.joined(separator: "\n")
+            .joined(separator: "\n")
         }
     }
 }

@@ -34,8 +34,22 @@ extension ServicePlan {
         {
             create(place, .rebalanced, desired: startsFirst(.rebalanced) ? goal : .ready)
         } else if request != nil {
-            propose(.rebalance(service.id, isWanted: false))
+            evenOutNodes(places, mayMove: moves.count < movesMax)
         }
+    }
+
+    /// Ends the request once no task can go to a node with fewer tasks in all.
+    private mutating func evenOutNodes(_ places: [TaskSlot], mayMove: Bool) {
+        let plan = Rebalance(state)
+        let isPatient = time < (service.rebalancesSince ?? .zero).advanced(by: Self.hour)
+        if mayMove, isPatient, plan.isMoving { return wait(until: time.advanced(by: 1)) }
+        guard mayMove, isPatient, let move = plan.nextBetweenServices else {
+            return propose(.rebalance(service.id, isWanted: false))
+        }
+        guard move.service == service.name,
+            let place = places.first(where: { $0.slot == move.slot })
+        else { return wait(until: time.advanced(by: 1)) }
+        create(place, .rebalanced, desired: startsFirst(.rebalanced) ? goal : .ready)
     }
 
     /// The last slot on the node with the most tasks, if another node has at least two fewer.

@@ -84,7 +84,7 @@ eventually "a device that no node allows keeps the task pending" prints 'engine.
 check "node2 is paused" docker node update --availability pause node2
 check "four tasks start on node1" docker service create -q --update-monitor 100ms --name even --replicas 4 "${box[@]}"
 check "node2 is active" docker node update --availability active node2
-check "they are rebalanced" prints '^even$' waggle_on 1 rebalance even
+check "they are rebalanced" prints '^even\.[0-9]+: node. -> node.$' waggle_on 1 rebalance even
 eventually "two run on node2" eval "[ \$(on 2 ps -q --filter name=even | wc -l) -eq 2 ]"
 
 eventually "the scheduled job has run" prints '^shop_report .*Z +complete +20' waggle_on 1 jobs
