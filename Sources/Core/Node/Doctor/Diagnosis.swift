@@ -216,7 +216,11 @@ package struct Diagnosis: Sendable {
 
     private mutating func checkAbsent(_ place: Int) {
         let (node, seen) = (nodes[place], nodes[own].obstacle == nil ? result(own, place) : nil)
-        let removal = "if it is gone for good, on \(nodes[own].name): \(node.removal)"
+        let data =
+            node.volumes.prefix(5).joined(separator: ", ")
+            + (node.volumes.count > 5 ? " and more" : "")
+        let removal =
+            "if it is gone for good, \(data == "" ? "" : "with the data of \(data), ")on \(nodes[own].name): \(node.removal)"
         if node.isDown, let new = successor(of: place) {
             let problem = "node \(node.id) is down, and node \(new.id) has its address now"
             return add(place, .node, problem, fix: "on \(nodes[own].name): \(node.removal)")
@@ -231,6 +235,9 @@ package struct Diagnosis: Sendable {
             )
         }
         switch seen?.gossipPort {
+        case .silent where !node.isDown,
+            .open where !node.isDown && node.gossip != nil && seen?.vxlan?.fault != .tooLarge:
+            checkConnected(place)
         case .silent:
             add(
                 place,
@@ -261,15 +268,32 @@ package struct Diagnosis: Sendable {
                 "it is not connected to the leader",
                 fix: "run waggle doctor there; \(removal)"
             )
-        default:
-            findings += node.listed.map { $0.finding(on: node.name) }
-            skip(
-                place,
-                .node,
-                "anything",
-                why: "it has not answered in time; try again, or run waggle doctor there"
-            )
+        default: skipSilent(place)
         }
+    }
+
+    /// The leader hears the node, so it has power, and is not gone.
+    private mutating func checkConnected(_ place: Int) {
+        let node = nodes[place]
+        if node.staysSilent == nil { needsConfirmation = true }
+        guard node.staysSilent == true else { return skipSilent(place) }
+        findings += node.listed.map { $0.finding(on: node.name) }
+        add(
+            place,
+            .node,
+            "it is connected to the leader, but does not answer",
+            fix: "waggle status; if that hangs too: systemctl restart waggle"
+        )
+    }
+
+    private mutating func skipSilent(_ place: Int) {
+        findings += nodes[place].listed.map { $0.finding(on: nodes[place].name) }
+        skip(
+            place,
+            .node,
+            "anything",
+            why: "it has not answered in time; try again, or run waggle doctor there"
+        )
     }
 }
 

@@ -20,6 +20,10 @@ package struct ExaminedNode: Sendable {
     package var gossip: GossipNote?
     /// How far its clock is ahead of the manager's, in seconds.
     package var clockOffset: Int64 = 0
+    /// The volumes and folders whose home it is.
+    package var volumes: [String] = []
+    /// Whether it has failed to answer twice; nil after one attempt.
+    private(set) var staysSilent: Bool?
 
     package init(id: NodeID, name: String, address: String) {
         self.id = id
@@ -47,7 +51,8 @@ package struct ExaminedNode: Sendable {
 
     /// Keeps only the failures that a second examination has had too.
     package mutating func confirm(by second: ExaminedNode) {
-        gossip = second.gossip
+        (gossip, isDown) = (second.gossip, second.isDown)
+        if examination == nil { staysSilent = second.examination == nil }
         guard var first = examination, obstacle == nil else { return }
         first.standing?.obstacle = second.obstacle
         if first.standing != second.examination?.standing {

@@ -22,8 +22,11 @@ extension ServiceStatus {
                 if hasFailed { failures += 1 }
                 continue
             }
-            let end =
-                task.value.isLive ? task.value.desiredAt : task.value.times.last?.time ?? .zero
+            // The removal of its node ends a task that was given up long before.
+            let isGivenUp =
+                task.value.isLive
+                || task.value.observed == .orphaned && task.value.desired >= .shutdown
+            let end = isGivenUp ? task.value.desiredAt : task.value.times.last?.time ?? .zero
             return max(onlyFailure ?? first?.value.meta.createdAt ?? .zero, end)
         }
         if let onlyFailure, first?.value.restarts == 0 { return onlyFailure }

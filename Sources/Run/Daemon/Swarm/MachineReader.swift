@@ -13,7 +13,7 @@ enum MachineReader {
     static func read(directories: [String], address: IPAddress?, isRemapped: Bool) -> MachineState {
         var machine = usage(directories: directories)
         machine.kernel = text("/proc/sys/kernel/osrelease").filter { !$0.isNewline }
-        machine.known =
+        machine.known +=
             (try? MachineFeatures.missing(isRemapped: isRemapped)).map {
                 [Problem(.kernel, $0.complaint).finding]
             } ?? []
@@ -37,19 +37,32 @@ enum MachineReader {
 
     static func usage(directories: [String]) -> MachineState {
         var machine = MachineState()
-        var slow: [String] = []
+        var (slow, failures) = ([String](), [Finding]())
         func version(of tool: String, _ option: String) -> String? {
             do throws(Program.Failure) {
                 return try Program.output(of: tool, [option], seconds: seconds)
             } catch {
-                guard error.isTimeout else { return nil }
-                slow.append(tool)
+                if error.isMissing { return nil }
+                if error.isTimeout {
+                    slow.append(tool)
+                } else {
+                    let fix =
+                        "check the limits of the daemon's processes and memory, and run \(tool) by hand"
+                    failures.append(
+                        Finding(
+                            "",
+                            .tools,
+                            "\(tool) does not run: \(error.message.clipped(to: 200))",
+                            fix: fix
+                        )
+                    )
+                }
                 return ""
             }
         }
         machine.nftables = version(of: "nft", "--version")
         machine.hasIPRoute = version(of: "ip", "-Version") != nil
-        machine.slowTools = slow
+        (machine.slowTools, machine.known) = (slow, failures)
         for directory in directories {
             guard let space = try? DiskSpace(of: directory),
                 !machine.disks.contains(where: { $0.limit == space.total })

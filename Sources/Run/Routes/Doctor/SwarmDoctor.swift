@@ -183,7 +183,9 @@ package struct SwarmDoctor: Sendable {
         guard first.needsConfirmation else { return first }
         let again = await round(
             nodes,
-            calling: all.map { $0.examination != nil },
+            calling: all.indices.map {
+                all[$0].examination != nil || !all[$0].isDown && nodes[$0].takesCalls
+            },
             own: own,
             manager
         )
@@ -277,6 +279,7 @@ package struct SwarmDoctor: Sendable {
             found.managerEndpoint = node.manager.flatMap { SocketEndpoint($0.address) }
             found.isDown = state.node(node.id)?.status.state == .down
             found.isSpare = node.isSpare
+            if examinations[place] == nil { found.volumes = state.homeVolumes(on: node.id) }
             found.examination = examinations[place]
             found.listed = health.byNode[node.id]?.map(\.problem) ?? []
             found.gossip = IPAddress(found.address).flatMap { members[$0] }
