@@ -270,8 +270,12 @@ package struct NetworkRecords {
             }
             return
         }
-        if aliases.contains(name), let service = declared(endpoint), service.firstReplica == name {
-            if service.replicaName(of: endpoint) == name {
+        let alias = owner.service ?? name
+        if aliases.contains(alias), let service = declared(endpoint), service.firstReplica == alias
+        {
+            if service.replicaName(of: endpoint) == alias,
+                owner.service == nil || !endpoint.isStarting
+            {
                 gathered.add(endpoint.addresses, condition, ttl: policy.taskTTL)
             }
             return

@@ -73,7 +73,11 @@ extension CommandFailure {
         case .unreachable where words.first == "setup":
             (.unreachable, "see 'systemctl status docker waggle'")
         case .unreachable:
-            (.unreachable, "start it with 'waggle daemon' or specify its socket with --socket")
+            (
+                .unreachable,
+                DockerEndpoint.remoteAdvice
+                    ?? "start it with 'waggle daemon' or specify its socket with --socket"
+            )
         case .broken, .timeout, .tooLarge: (.failed, "see the daemon's log")
         }
     }

@@ -19,6 +19,8 @@ struct JobsCommand: AsyncParsableCommand {
         @OptionGroup var socket: SocketOption
 
         func run() async throws {
+            try await DockerEndpoint.check(against: socket)
+
             _ = try await socket.daemon(for: "jobs", "run").send(
                 "POST",
                 ["swarm", "jobs", "run"],
@@ -32,6 +34,8 @@ struct JobsCommand: AsyncParsableCommand {
     @OptionGroup var socket: SocketOption
 
     func run() async throws {
+        try await DockerEndpoint.check(against: socket)
+
         let keys = ["name", "schedule", "zone", "last", "result", "next"]
         try await socket.daemon(for: "jobs").show(["swarm", "jobs"], asJSON: json.json) { jobs in
             Views.table(jobs, keys.map { $0.uppercased() }) { job in
@@ -54,6 +58,8 @@ struct RebalanceCommand: AsyncParsableCommand {
     @OptionGroup var socket: SocketOption
 
     func run() async throws {
+        try await DockerEndpoint.check(against: socket)
+
         let daemon = socket.daemon(for: "rebalance")
         let query = service.map { [APIRequest.Parameter("service", $0)] } ?? []
         let response = try await daemon.send("POST", ["swarm", "rebalance"], query: query)

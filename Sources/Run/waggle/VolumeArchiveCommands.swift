@@ -28,6 +28,8 @@ extension VolumeCommand {
                 )
             }
             StandardStream.surviveClosedPipes()
+            try await DockerEndpoint.check(against: socket)
+
             let daemon = socket.daemon(for: "volume", "export")
             let call = try await daemon.beginArchive(
                 "GET",
@@ -90,6 +92,8 @@ extension VolumeCommand {
                     advice: "add '< \(name).tar'"
                 )
             }
+            try await DockerEndpoint.check(against: socket)
+
             let daemon = socket.daemon(for: "volume", "import")
             let query = ["name": name, "node": node, "replace": "\(replace)"]
             let call = try await daemon.beginArchive(

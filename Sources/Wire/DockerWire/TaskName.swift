@@ -58,6 +58,7 @@ package enum TaskName: Hashable, Sendable {
             guard service == task.template.value.serviceAnnotations.name else { return false }
             if place == task.place { return true }
             if task.dockerSlot == 0, place == task.node.flatMap(hostname) { return true }
+            if task.slot > 0, place == "\(task.dockerSlot)" { return true }
             let words = place.split(separator: ".")
             return words.count == 2 && TaskName(String(words[1]))?.isID(of: task) == true
         }

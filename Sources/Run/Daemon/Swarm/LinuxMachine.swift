@@ -73,7 +73,10 @@ final class LinuxMachine: Machine {
             environment.settings.engineSocket != nil ? choice.subnet(besides: routes) : nil
         let taken = routes + choice.engineSubnets + [gateway].compactMap { $0 }
         let servers = await upstreams().defaults.map(\.address.address) + SandboxFiles.hostServers()
-        let own = try NetworkInterfaces.addresses().map(\.address)
+        // No network of the site lies around a bridge of the engine.
+        let own = try NetworkInterfaces.addresses().map(\.address).filter { address in
+            !choice.engineSubnets.contains { $0.contains(address) }
+        }
         let pools = AddressPools.pools(
             besides: taken,
             near: own + servers,

@@ -1,3 +1,4 @@
+import LinuxSystem
 import ArgumentParser
 import ComposeWire
 import HTTPAPI
@@ -101,6 +102,8 @@ struct DeployCommand: AsyncParsableCommand {
         if !plan { try await deploy.getImages() }
         if !withRegistryAuth { await deploy.findPrivateImages() }
         for line in deploy.stack.differences { Console.complain("note: \(line)") }
+        let since = Clock.unixSeconds()
+
         var driver = DeployDriver(deploy, socket.daemon(for: "deploy"))
         let outcome = try await driver.run(plan ? .plan : detach ? .detach : .watch)
         if plan, outcome == .planned || driver.plan?.failure != nil {
@@ -111,7 +114,8 @@ struct DeployCommand: AsyncParsableCommand {
             stack: deploy.stack,
             daemon: socket.daemon(for: "deploy"),
             secrets: deploy.secrets,
-            options: Array(compose.words.dropFirst())
+            options: Array(compose.words.dropFirst()),
+            since: since
         ).show(outcome)
     }
 

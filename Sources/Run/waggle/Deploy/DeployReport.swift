@@ -13,6 +13,8 @@ struct DeployReport {
     let secrets: [String]
     /// The options that have chosen the project.
     let options: [String]
+    /// When the deploy began, in seconds since 1970; earlier lines are those of other releases.
+    let since: Int64
 
     /// Throws unless the deploy has succeeded.
     func show(_ outcome: Deploy.Outcome) async throws {
@@ -69,7 +71,7 @@ struct DeployReport {
         Console.complain("\(service.name): \(cause)")
         let lines = await withTimeout(.seconds(15)) { () -> [String]? in
             guard let output = try? await ServiceOutput(of: service.swarmName, at: daemon.client),
-                let logs: [String] = try? await output.logs().document(in: []).fields()
+                let logs: [String] = try? await output.logs(since: since).document(in: []).fields()
             else { return nil }
             return logs.suffix(20)
                 + [String](reading: try? await output.checks().document(in: [])).map {

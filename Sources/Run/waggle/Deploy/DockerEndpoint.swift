@@ -5,7 +5,7 @@ import LinuxSystem
 import Terminal
 import Waiting
 
-/// Keeps `waggle deploy` and `waggle project` from acting on another swarm than `docker` in the same shell.
+/// Keeps commands for the whole swarm from acting on another swarm than `docker` in the same shell.
 ///
 /// These commands talk to this machine's daemon, while `DOCKER_HOST` or a context may lead `docker`
 /// anywhere. They go on only if it reaches this node's engine or a node of this swarm. An endpoint
@@ -24,6 +24,22 @@ enum DockerEndpoint {
         )
     }
 
+    private static var context: String? {
+        [variable("DOCKER_CONTEXT") ?? clientSettings?["currentContext"]?.stringValue]
+            .compactMap(\.self).first { $0 != "" && $0 != "default" }
+    }
+
+    private static var setting: String? {
+        variable("DOCKER_HOST").map { "DOCKER_HOST=\($0)" } ?? context.map { "the context \($0)" }
+    }
+
+    /// What to do if no daemon answers here while `docker` may lead to another machine.
+    static var remoteAdvice: String? {
+        guard let setting, !setting.contains(unixScheme) else { return nil }
+        return
+            "waggle does not follow \(setting), so run it on that machine, as with 'ssh HOST waggle ...'"
+    }
+
     /// Asks nothing if the user has named Waggle's socket, or `docker` has its default.
     ///
     /// Throws: `CommandFailure` unless both reach the same swarm.
@@ -31,11 +47,8 @@ enum DockerEndpoint {
         guard option.socket == nil, APISocketPath.named(in: Console.environment) == nil else {
             return
         }
-        let host = variable("DOCKER_HOST")
-        let context = [variable("DOCKER_CONTEXT") ?? clientSettings?["currentContext"]?.stringValue]
-            .compactMap(\.self).first { $0 != "" && $0 != "default" }
-        let settings = [host.map { "DOCKER_HOST=\($0)" }, context.map { "the context \($0)" }]
-        guard let setting = settings.compactMap(\.self).first else { return }
+        let (host, context) = (variable("DOCKER_HOST"), context)
+        guard let setting else { return }
         let daemon = option.daemon()
         do {
             let address =

@@ -27,6 +27,7 @@ struct PlanCommand: AsyncParsableCommand {
     func run() async throws {
         if arguments == ["--help"] || arguments == ["-h"] { throw CleanExit.helpRequest(self) }
         let words = try Self.detached(arguments)
+        try await DockerEndpoint.check(against: socket)
         let plan = try await Plan(at: socket.daemon(for: "plan")) { try Self.run($0.words(words)) }
         try plan.show(asJSON: json.json)
     }

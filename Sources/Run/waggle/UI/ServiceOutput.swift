@@ -27,7 +27,8 @@ package struct ServiceOutput: Sendable {
         tasks = (try? JSONValue(parsing: overview.body))?["openService"]?["tasks"]?.arrayValue ?? []
     }
 
-    func logs() async throws -> APIResponse {
+    /// `since`: in seconds since 1970.
+    func logs(since: Int64 = 0) async throws -> APIResponse {
         let flags = ["stdout", "stderr", "timestamps", "details"].map {
             APIRequest.Parameter($0, "1")
         }
@@ -35,7 +36,7 @@ package struct ServiceOutput: Sendable {
             APIRequest(
                 method: "GET",
                 path: ["services", service, "logs"],
-                query: flags + [.init("tail", "20")]
+                query: flags + [.init("tail", "20"), .init("since", "\(since)")]
             )
         )
         guard response.status == 200 else { return response }

@@ -67,7 +67,11 @@ function drawResources({ nanoCPUs, memoryBytes }) {
 
 function drawNode(node) {
   const tasks = Object.entries(node.tasks).filter(([state]) => state !== "shutdown")
-    .map(([state, number]) => taskMood(node.state === "down" ? "down" : state, `${number} ${state}`));
+    .map(([state, number]) => {
+      // Ended tasks are history; a service that has a problem says so itself.
+      if (["failed", "rejected", "orphaned"].includes(state)) return quiet(`${number} ${state} earlier`);
+      return taskMood(node.state === "down" ? "down" : state, `${number} ${state}`);
+    });
   return element("li", "",
     line(element("strong", "", link("node", node.id, node.name)), element("span", "end", nodeState(node))),
     line(quiet(node.role), quiet(node.address), node.availability !== "active" && mood(node.availability)),
@@ -126,7 +130,7 @@ function drawService(service) {
 function drawNetwork(network) {
   return element("li", "",
     line(element("strong", "", network.name), quiet(network.subnets.join(", ")), network.encrypted && mood("ready", "encrypted")),
-    network.names.map(name => line(name.name, quiet(name.aliases.join(", ")), element("span", "end quiet", name.address ?? "tasks"))));
+    network.names.map(name => line(name.name, quiet(name.aliases.join(", ")), element("span", "end quiet address", name.address ?? "tasks"))));
 }
 
 function paths(nodes) {

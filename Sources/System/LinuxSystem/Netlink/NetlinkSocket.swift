@@ -77,7 +77,15 @@ package final class NetlinkSocket: Sendable {
     package func send(
         _ body: (inout NetlinkMessages) -> Void
     ) throws(NetlinkRefusal) -> [NetlinkPart] {
-        let answers = try exchange(body)
+        var answers = try exchange(body)
+        // Only requests that change nothing are dumps, so they can be repeated.
+        for _ in 0..<20 where answers.isInterrupted { answers = try exchange(body) }
+        if answers.isInterrupted {
+            throw NetlinkRefusal(
+                error: SystemError("netlink", code: EINTR),
+                reason: "the table keeps changing"
+            )
+        }
         if let first = answers.refusals.first { throw first.refusal }
         return answers.objects
     }
@@ -87,6 +95,8 @@ package final class NetlinkSocket: Sendable {
         var objects: [NetlinkPart] = []
         /// The refusals with the places of their messages, from 0.
         var refusals: [(place: Int, refusal: NetlinkRefusal)] = []
+        /// Whether a table has changed during its dump, which may then lack objects.
+        var isInterrupted = false
     }
 
     /// Sends messages together and returns all answers.
@@ -137,7 +147,10 @@ package final class NetlinkSocket: Sendable {
 
 extension NetlinkSocket.Answers {
     private static let errorKind: UInt16 = 2
+    private static let doneKind: UInt16 = 3
     private static let reasonKind: UInt16 = 1
+    /// `NLM_F_DUMP_INTR`.
+    private static let interruptedFlag: UInt32 = 0x10
 
     /// Adds the answers to `count` messages from the number `first` on.
     fileprivate mutating func add(_ bytes: ArraySlice<UInt8>, first: UInt32, count: UInt32) {
@@ -148,7 +161,10 @@ extension NetlinkSocket.Answers {
         {
             let body = rest.prefix(Int(length)).dropFirst(NetlinkMessages.headerBytes)
             let place = number &- first
-            if place < count, kind == Self.errorKind {
+            if place < count, (rest.number(at: 6, bytes: 2) ?? 0) & Self.interruptedFlag != 0 {
+                isInterrupted = true
+            }
+            if place < count, kind == Self.errorKind || kind == Self.doneKind {
                 if let refusal = Self.refusal(body) { refusals.append((Int(place), refusal)) }
             } else if place < count, kind > Self.errorKind + 1 {
                 let attributes = body.dropFirst(NetlinkMessages.familyBytes)
@@ -163,7 +179,7 @@ extension NetlinkSocket.Answers {
     /// Nil for an acknowledgement.
     private static func refusal(_ body: ArraySlice<UInt8>) -> NetlinkRefusal? {
         let code = Int32(bitPattern: body.number(at: 0, bytes: 4) ?? 0)
-        if code == 0 { return nil }
+        if code >= 0 { return nil }
         let attributes = body.dropFirst(4 + NetlinkMessages.headerBytes)
         let reason = NetlinkPart.attributes(in: attributes).first { $0.kind == reasonKind }
         return NetlinkRefusal(
