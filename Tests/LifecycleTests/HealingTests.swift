@@ -39,6 +39,27 @@ struct HealingTests {
         for name in ["full", "unstored", "listed"] { #expect(figures[name] ?? 0 > 0, "\(name)") }
     }
 
+    @Test(
+        "a node that has lost only its path to the leader stays ready",
+        arguments: 1...4 as ClosedRange<UInt64>
+    )
+    func cutPair(seed: UInt64) throws {
+        let world = world(seed) { $0.faultMilliseconds = 1 << 40 }
+        world.begin()
+        world.advance(milliseconds: 15_000)
+        let leader = world.machines[try #require(world.leadingPlace)]
+        let role: NodeRole = seed % 2 == 0 ? .worker : .manager
+        let machine = try #require(world.machines.first { $0 !== leader && $0.role == role })
+        let containers = machine.engine.running
+        machine.cutFrom = leader
+        for _ in 0..<60 {
+            world.advance(milliseconds: 1_000)
+            #expect(machine.node.flatMap(world.state.node)?.status.state != .down)
+        }
+        #expect(world.figures["detours"] ?? 0 > 0 && machine.engine.running == containers)
+        world.expectSound()
+    }
+
     @Test("a node stores its tasks again when its disk has room, without a change of them")
     func storesAgain() throws {
         let (world, place) = try calm(.worker, isChosen: true)

@@ -228,7 +228,7 @@ struct GossipClusterTests {
             )
             // The lan profile has the longest timeout for streams.
             let text = """
-                {"node": {"name": "n5"}, "gossip": {"bind": "\(DaemonCluster.address(0)):7950"}}
+                {"node": {"name": "n5"}, "gossip": {"bind": "\(DaemonCluster.address(0)):7950", "insecure": true}}
                 """
             var start = Node.Start(configuration: text, prefix: cluster.space.inside)
             start.hasGossip = true
@@ -254,7 +254,7 @@ struct GossipClusterTests {
             let list = (1...64).map { "\"10.98.0.\($0)\"" }.joined(separator: ", ")
             var start = Node.Start(
                 configuration: """
-                    {"gossip": {"bind": "0.0.0.0:7946", "join": [\(list)]}}
+                    {"gossip": {"bind": "0.0.0.0:7946", "insecure": true, "join": [\(list)]}}
                     """,
                 prefix: space.inside
             )

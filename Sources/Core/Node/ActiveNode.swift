@@ -336,7 +336,7 @@ package struct ActiveNode: ~Copyable {
             return
         // A node that can carry out nothing has to be down, so that its tasks are replaced.
         case .send(.beat), .send(.hello): if storage.isHanging { return }
-        case .connect, .send, .close, .renew, .renewed, .answerCall: break
+        case .connect, .detour, .send, .close, .renew, .renewed, .answerCall: break
         }
         outputs.append(.link(output))
     }

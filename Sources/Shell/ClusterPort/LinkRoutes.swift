@@ -11,6 +11,10 @@ struct LinkRoutes {
 
     /// The manager of the session.
     var current: SocketEndpoint?
+    /// The manager through which the session reaches it, if any.
+    var relay: SocketEndpoint?
+    /// The addresses of all managers.
+    var managers: [String] = []
     /// This node's own manager, and where it is reached from here.
     var own: (address: String, endpoint: SocketEndpoint)?
     /// The managers whose calls are not open yet.
@@ -30,6 +34,14 @@ struct LinkRoutes {
         if !address.isEmpty, case .address(let other)? = find(address) { endpoint = other }
         let limit = now.advanced(milliseconds: Self.callMilliseconds)
         if let endpoint { readers[id] = (endpoint, limit) }
+    }
+
+    /// Another manager that may reach one which this node does not.
+    func relay(to target: SocketEndpoint) -> SocketEndpoint? {
+        let others = managers.filter { $0 != own?.address }.compactMap { SocketEndpoint($0) }
+        return ([relay ?? current].compactMap(\.self) + others).first {
+            $0 != target && $0 != own?.endpoint
+        }
     }
 
     /// The manager that has called.

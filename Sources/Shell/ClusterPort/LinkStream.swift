@@ -18,6 +18,8 @@ final class LinkStream {
     /// Who waits for room, or for the end.
     var writers: [LinkReply<Void>] = []
     var wasSession = false
+    /// The manager of a call, and when to try it through another one; nil once it has answered.
+    var fallback: (target: SocketEndpoint, at: Moment)?
     /// Gets what the manager sends in a call.
     var input: CallPipe?
     /// When the connection is closed; nil while a call is open.

@@ -32,9 +32,30 @@ extension ManagerLink {
 
     private func openCall(_ id: CallID, _ input: CallPipe, _ reply: @escaping LinkReply<UInt64>) {
         guard let manager = routes.take(id) else { return reply(.failure(LinkStream.gone)) }
+        openCall(
+            id,
+            input,
+            reply,
+            to: manager,
+            through: manager == routes.current ? routes.relay : nil
+        )
+    }
+
+    private func openCall(
+        _ id: CallID,
+        _ input: CallPipe?,
+        _ reply: @escaping LinkReply<UInt64>,
+        to manager: SocketEndpoint,
+        through relay: SocketEndpoint?
+    ) {
         do throws(SystemError) {
-            let call = LinkStream(try open(manager))
+            let call = LinkStream(
+                try open(relay ?? manager, relay.map { _ in Detour(to: manager, isCall: true) })
+            )
             (call.opening, call.input) = ((id, reply), input)
+            if relay == nil, routes.relay(to: manager) != nil {
+                call.fallback = (manager, Clock.now().advanced(milliseconds: 1_500))
+            }
             others[call.stream.token] = call
         } catch { reply(.failure(ManagerLink.Failure(description: "\(error)"))) }
     }
@@ -42,6 +63,7 @@ extension ManagerLink {
     func serve(_ other: LinkStream, _ ready: Poller.Interest) {
         do throws(StreamFault) {
             try other.stream.serve(ready, &scratch)
+            if other.stream.isConnected { other.fallback = nil }
             if other.stream.isOpen { other.begin() }
             while !other.stream.isEnding, let message = try other.stream.next() {
                 if case .refused(let refusal) = message {
@@ -71,13 +93,19 @@ extension ManagerLink {
     private func drop(_ other: LinkStream, _ fault: StreamFault) {
         other.stream.close(poller)
         others[other.stream.token] = nil
+        if let target = other.fallback?.target, let relay = routes.relay(to: target),
+            let (id, reply) = other.opening.take()
+        {
+            return openCall(id, other.input.take(), reply, to: target, through: relay)
+        }
         if other.wasSession { events.append(.closed) }
         if other.stream.isEnding { other.succeed() } else { other.fail(LinkStream.gone) }
     }
 
     func expire() {
         let now = Clock.now()
-        for other in others.values where other.deadline.map({ $0 <= now }) ?? false {
+        for other in others.values
+        where other.fallback?.at ?? other.deadline ?? .distantFuture <= now {
             drop(other, .ended)
         }
     }

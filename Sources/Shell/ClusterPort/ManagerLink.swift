@@ -92,7 +92,8 @@ package final class ManagerLink {
     package func wait(until due: Moment?) {
         flush()
         let hasEvents = !events.isEmpty || !session.inputs.isEmpty
-        let limits = others.values.compactMap(\.deadline) + (due.map { [$0] } ?? [])
+        let limits =
+            others.values.compactMap { $0.fallback?.at ?? $0.deadline } + (due.map { [$0] } ?? [])
         do throws(SystemError) {
             try poller.wait(until: hasEvents ? .zero : limits.min(), into: &ready)
         } catch {
@@ -171,12 +172,14 @@ package final class ManagerLink {
     package func perform(_ output: NodeSession.Output) {
         switch output {
         case .connect(let address): connect(to: address)
+        case .detour(let leader, let relay): connect(to: leader, through: relay)
         case .send(let message):
             if case .beat = message { session.stream?.followDistance() }
             session.stream?.send(message.frame)
         case .close: endSession()
         case .welcome(let welcome):
             earlier = EarlierAttempts()
+            routes.managers = welcome.managers.map(\.address)
             pending.root = welcome.root
             trustRoot()
         case .renew(let keepsKey): requestCertificate(keepsKey: keepsKey)
@@ -206,6 +209,18 @@ package final class ManagerLink {
         }
     }
 
+    private func connect(to leader: String, through other: String) {
+        guard let target = SocketEndpoint(leader), case .address(let relay)? = routes.find(other)
+        else {
+            return connect(to: leader)
+        }
+        endSession()
+        do throws(SystemError) {
+            session.stream = try open(relay, Detour(to: target))
+            (routes.current, routes.relay) = (target, relay)
+        } catch { session.inputs.append(.closed("\(error)")) }
+    }
+
     private func connect(to endpoint: SocketEndpoint) {
         do throws(SystemError) {
             if let answered = earlier.take(to: endpoint, at: Clock.now(), isAnswered: \.isAnswered)
@@ -215,17 +230,21 @@ package final class ManagerLink {
             } else {
                 session.stream = try open(endpoint)
             }
-            routes.current = endpoint
+            (routes.current, routes.relay) = (endpoint, nil)
         } catch { session.inputs.append(.closed("\(error)")) }
     }
 
-    func open(_ endpoint: SocketEndpoint) throws(SystemError) -> SecureStream<DispatchMessage> {
+    func open(
+        _ endpoint: SocketEndpoint,
+        _ detour: Detour? = nil
+    ) throws(SystemError) -> SecureStream<DispatchMessage> {
         let token = newToken()
         let new = try SecureStream<DispatchMessage>(
             connectingTo: endpoint,
             context.tls,
             expecting: PortIdentity.managerName,
-            token: token
+            token: token,
+            detour: detour
         )
         try new.open(poller)
         return new
@@ -246,7 +265,7 @@ package final class ManagerLink {
         let stream = session.stream
         (session, resolving) = (Session(), nil)
         guard let stream else { return }
-        if !stream.isConnected, let endpoint = routes.current {
+        if !stream.isConnected, routes.relay == nil, let endpoint = routes.current {
             earlier.keep(stream, to: endpoint, at: Clock.now())
         }
         guard stream.isOpen else { return stream.close(poller) }

@@ -28,6 +28,7 @@ struct PortLoop: ~Copyable {
     /// Connections with frames to send in this turn.
     var queued: [PortLink] = []
     private var scratch = StreamScratch()
+    private var passed = PassedConnections()
     /// Given up for a moment to accept a connection when no descriptor is left.
     private var spare = try? Descriptor.spare()
     private var isStopped = false
@@ -56,7 +57,11 @@ struct PortLoop: ~Copyable {
         while !isStopped {
             wait(into: &events)
             for event in events where event.token < PortSockets.listenerToken {
-                if let link = table[event.token] { serve(link, event.ready) }
+                if let link = table[event.token] {
+                    serve(link, event.ready)
+                } else {
+                    passed.serve(event.token, &scratch.cipher, sockets.poller)
+                }
             }
             if events.contains(where: { $0.token == PortSockets.inboxToken }) { takePosts() }
             if events.contains(where: { $0.token == PortSockets.listenerToken }) { accept() }
@@ -162,7 +167,26 @@ struct PortLoop: ~Copyable {
         counters.add(.refusedNumber)
     }
 
+    /// Only other managers are reached so, and they check the certificate.
+    private mutating func pass(_ link: PortLink, by detour: Detour) {
+        drop(link, nil)
+        guard dispatch.isManager(at: detour.target), passed.admits(link.address, sockets.poller),
+            let descriptor = link.stream.takeDescriptor()
+        else { return counters.add(.refusedHandshake) }
+        let tokens = (table.newToken(), table.newToken())
+        if let connection = try? PassedConnection(
+            descriptor,
+            from: link.address,
+            detour,
+            tokens: tokens,
+            sockets.poller
+        ) {
+            passed.add(connection)
+        }
+    }
+
     private mutating func serve(_ link: PortLink, _ ready: Poller.Interest) {
+        if ready.isReadable, let detour = link.stream.takeDetour() { return pass(link, by: detour) }
         let wasOpen = link.stream.isOpen
         var fault: StreamFault?
         do throws(StreamFault) {

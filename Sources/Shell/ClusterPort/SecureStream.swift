@@ -54,6 +54,8 @@ final class SecureStream<Incoming: FrameMessage> {
     private var session: TLSSession?
     private var reader = FrameReader<Incoming>(isPeerKnown: false)
     private var outgoing: [UInt8] = []
+    /// What precedes TLS; nil for an accepted connection until its first bytes have come.
+    private var opening: [UInt8]?
     private var sent = 0
     private var interest: Poller.Interest
     /// Whether TCP is connected; the TLS handshake comes next.
@@ -79,13 +81,15 @@ final class SecureStream<Incoming: FrameMessage> {
         interest = .read
     }
 
-    /// Begins to connect to a manager that has `name` in its certificate.
+    /// Begins to connect to a manager that has `name` in its certificate, or by a `detour` through it.
     init(
         connectingTo endpoint: SocketEndpoint,
         _ context: borrowing TLSContext,
         expecting name: String,
-        token: UInt64
+        token: UInt64,
+        detour: Detour? = nil
     ) throws(SystemError) {
+        opening = detour?.line ?? []
         let descriptor = try Sockets.stream(connectedTo: endpoint)
         raw = descriptor.raw
         self.descriptor = consume descriptor
@@ -147,6 +151,7 @@ final class SecureStream<Incoming: FrameMessage> {
             if let error = Sockets.pendingError(of: raw) { throw .system(error) }
             if !ready.isWritable { return }
             isConnected = true
+            outgoing = (opening ?? []) + outgoing
             encrypted()
         }
         if ready.isReadable { try receive(&scratch) }
@@ -247,6 +252,16 @@ final class SecureStream<Incoming: FrameMessage> {
         // This fails only for an invalid descriptor, and this one is valid.
         try? poller.change(raw, token: token, to: wanted)
     }
+
+    /// The request that an accepted connection begins with, if any; ask when it is readable.
+    func takeDetour() -> Detour? {
+        guard opening == nil else { return nil }
+        opening = []
+        return Detour(takenFrom: raw)
+    }
+
+    /// Gives up the socket of a connection that is passed on.
+    func takeDescriptor() -> Descriptor? { descriptor.take() }
 
     /// Gives the connection to another owner; nil if it has not taken all that was sent.
     func detach(_ poller: borrowing Poller) -> TLSConnection? {

@@ -187,12 +187,26 @@ struct PeerConnections: ~Copyable {
             link.measure(at: now)
             if link.settles(at: now) { noteReachable() }
             do throws(PeerFault) {
+                if link.stage == .up, link.detour.isTaken, let address = addresses[link.peer],
+                    link.detour.isNeedless(to: address.endpoint, at: now)
+                {
+                    link.drop(nil, at: now, poller)
+                    news.append(.unreachable(link.peer))
+                }
                 if let address = addresses[link.peer], let at = dialAt(link), at <= now {
-                    try link.dial(address, security, at: now, poller)
+                    try link.dial(address, security, relays: relays(to: link.peer), at: now, poller)
                 }
                 try link.flush(poller)
             } catch { isBroken(link, error, at: now) }
         }
+    }
+
+    /// The other members that this one reaches on the straight way.
+    private func relays(to peer: RaftID) -> [SocketEndpoint] {
+        links.filter {
+            $0.peer != peer && !$0.isForSnapshots && $0.isReachable && !$0.detour.isTaken
+        }
+        .compactMap { addresses[$0.peer]?.endpoint }
     }
 
     /// The distance of one member, or of the farthest; a snapshot fills queues, so its connection does not count.
@@ -228,10 +242,12 @@ struct PeerConnections: ~Copyable {
 
     private mutating func isBroken(_ link: PeerLink, _ fault: PeerFault, at now: Moment) {
         link.drop(fault, at: now, poller)
-        if !link.isForSnapshots, members.contains(link.peer) { faults[link.peer] = fault }
+        if !link.isForSnapshots, !link.detour.isTaken, members.contains(link.peer) {
+            faults[link.peer] = fault
+        }
         noteReachable()
         news.append(.unreachable(link.peer))
-        if fault.isGone, link.wasUp {
+        if fault.isGone, link.wasUp, !link.detour.isTaken {
             link.wasUp = false
             news.append(.gone(link.peer))
         }

@@ -59,6 +59,7 @@ final class PeerLink {
     private(set) var distance = Distance.local
 
     private var channel = Channel()
+    var detour = PeerDetour()
     /// Combined frames that wait.
     private var runs: Deque<[UInt8]> = []
     /// The number of bytes that wait, or are being sent.
@@ -140,6 +141,7 @@ final class PeerLink {
     func dial(
         _ address: PeerAddress,
         _ security: PeerSecurity?,
+        relays: [SocketEndpoint],
         at now: Moment,
         _ poller: borrowing Poller
     ) throws(PeerFault) {
@@ -147,8 +149,13 @@ final class PeerLink {
         changedAt = now
         retryAt = now.advanced(milliseconds: retryWait)
         retryWait = min(2 * retryWait, isRefused ? Self.refusedRetryMax : Self.retryMax)
+        let relay = detour.choose(among: security == nil || isRefused ? [] : relays, at: now)
         do throws(SystemError) {
-            let opened = try Sockets.stream(connectedTo: address.endpoint)
+            // A probe only exists after a detour, which a straight attempt follows.
+            var probe = detour.takeProbe()
+            if probe == nil { probe = try Sockets.stream(connectedTo: relay ?? address.endpoint) }
+            guard let opened = probe.take() else { preconditionFailure("it was just opened") }
+            if relay != nil { channel.outgoing = Detour(to: address.endpoint).line }
             // No data comes back on this stream that could carry an acknowledgement. Without this
             // option, a message would wait for the peer's delayed one.
             try? Sockets.sendAtOnce(opened.raw)
@@ -200,7 +207,9 @@ final class PeerLink {
     private func isOpen(at now: Moment) {
         stage = .up
         changedAt = now
-        wasUp = true
+        // The end of a detour says nothing about the peer's process.
+        wasUp = !detour.isTaken
+        detour.noteOpen()
         measure(at: now)
     }
 

@@ -274,16 +274,22 @@ package enum Sockets {
     }
 
     /// Reads up to `bytesMax` bytes into `buffer`; nil when none are available, 0 at the end of a
-    /// stream.
+    /// stream. With `peeks`, the bytes stay in the socket.
     package static func receive(
         _ socket: Int32,
         into buffer: inout [UInt8],
-        bytesMax: Int
+        bytesMax: Int,
+        peeks: Bool = false
     ) throws(SystemError) -> Int? {
         var count = 0
         repeat {
             count = unsafe buffer.withUnsafeMutableBytes { rawBytes in
-                unsafe recv(socket, rawBytes.baseAddress, min(rawBytes.count, bytesMax), 0)
+                unsafe recv(
+                    socket,
+                    rawBytes.baseAddress,
+                    min(rawBytes.count, bytesMax),
+                    peeks ? Int32(MSG_PEEK) : 0
+                )
             }
         } while count < 0 && errno == EINTR
         if count >= 0 { return count }

@@ -73,5 +73,5 @@ package enum StandardStream: Int32, Sendable {
     }
 
     /// Lets a write to a closed pipe fail, in place of ending the process.
-    package static func surviveClosedPipes() { _ = unsafe signal(SIGPIPE, SIG_IGN) }
+    package static func surviveClosedPipes() { _ = signal(SIGPIPE, SIG_IGN) }
 }

@@ -12,6 +12,8 @@ struct SwarmLink {
     let managerBoot: Int
     /// Nil for a node that joins.
     let identity: NodeIdentity?
+    /// The manager that passes it on.
+    var relay: Int?
     var isNodeOpen = true
     /// Whether the manager's kernel has answered while the attempt was set aside.
     var isAnswered = false
@@ -153,7 +155,12 @@ extension SwarmWorld {
         guard let link = links.open[id] else { return }
         let (machine, host) = (machines[link.machine], managers[link.manager].machine)
         guard machine.hasPower, host?.hasPower ?? true else { return }
-        let isCut = isUp ? loses(from: machine, to: host) : loses(from: host, to: machine)
+        let way = [machine] + (link.relay.map { [machines[$0]] } ?? []) + [host]
+        let isCut =
+            link.relay.map { !machines[$0].isDaemonUp } == true
+            || zip(way, way.dropFirst()).contains {
+                isUp ? loses(from: $0, to: $1) : loses(from: $1, to: $0)
+            }
         if isUp {
             guard let packet = links.open[id]?.up.take(isCut: isCut) else { return }
             receive(packet, on: id, link)
@@ -171,6 +178,11 @@ extension SwarmWorld {
     /// Nil is for the only manager, which is always connected.
     func loses(from sender: SwarmMachine?, to receiver: SwarmMachine?) -> Bool {
         if sender === receiver { return false }
+        if sender?.cutFrom === receiver && receiver != nil
+            || receiver?.cutFrom === sender && sender != nil
+        {
+            return true
+        }
         return [sender, receiver].contains { $0?.isCut ?? false } || sender?.isMute ?? false
     }
 

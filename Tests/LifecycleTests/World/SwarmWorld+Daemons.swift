@@ -189,6 +189,12 @@ extension SwarmWorld {
     private func perform(_ output: NodeSession.Output, _ daemon: SwarmDaemon, _ place: Int) {
         switch output {
         case .connect(let manager): connectSession(to: manager, daemon, place)
+        case .detour(let leader, let relay):
+            figures["detours", default: 0] += 1
+            links.attempts[place]?.asked = "\(leader) through \(relay)"
+            let link = connect(place, to: leader, as: daemon.identity)
+            links.open[link]?.relay = self.place(of: relay)
+            daemon.link = link
         case .send(.describe) where plan.defect == .problemsOnlyInHello && checks.isBegun: break
         case .send(var message):
             if case .hello(var hello) = message {

@@ -75,8 +75,16 @@ extension SwarmWorld {
     /// Whether two managers' machines hear each other.
     func reaches(_ one: SwarmManager, _ other: SwarmManager) -> Bool {
         [one, other].allSatisfy { $0.machine?.hasPower ?? true }
-            && !loses(from: one.machine, to: other.machine)
-            && !loses(from: other.machine, to: one.machine)
+            && passes(from: one, to: other) && passes(from: other, to: one)
+    }
+
+    /// Between a pair that is cut, a third manager passes the connection on.
+    private func passes(from one: SwarmManager, to other: SwarmManager) -> Bool {
+        !loses(from: one.machine, to: other.machine)
+            || managers.contains {
+                $0.isUp && !loses(from: one.machine, to: $0.machine)
+                    && !loses(from: $0.machine, to: other.machine)
+            }
     }
 
     // MARK: Outputs
@@ -188,7 +196,7 @@ extension SwarmWorld {
         guard manager.isUp, let member = manager.member, member.id == message.to,
             sender.member?.id == message.from, sender.machine?.hasPower ?? false,
             manager.machine?.hasPower ?? false,
-            !loses(from: sender.machine, to: manager.machine), accepts(from, manager, member)
+            passes(from: sender, to: manager), accepts(from, manager, member)
         else { return }
         if message.cluster != member.identity.consensus { member.invitation = message.cluster }
         guard let message = admitted(message, manager) else { return }

@@ -62,6 +62,7 @@ struct SessionDriver: ~Copyable {
     private static func text(of output: NodeSession.Output) -> String {
         switch output {
         case .connect(let manager): "connect \(manager)"
+        case .detour(let leader, let relay): "connect \(leader) through \(relay)"
         case .send(let message): text(of: message)
         case .close: "close"
         case .welcome: "welcome"

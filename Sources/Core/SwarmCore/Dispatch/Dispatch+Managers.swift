@@ -1,4 +1,4 @@
-import Base
+package import Base
 import Raft
 
 /// What managers ask of each other.
@@ -74,6 +74,11 @@ extension Dispatch {
     private mutating func adopt(_ id: LinkID, _ status: ManagerStatus, _ node: NodeID) {
         put(.adopt(id, status, node))
         drop(id, "")
+    }
+
+    /// Whether a manager of the swarm has this address.
+    package func isManager(at endpoint: SocketEndpoint) -> Bool {
+        state.managers.contains { $0.manager.flatMap { SocketEndpoint($0.address) } == endpoint }
     }
 
     /// Sends a node to the manager that leads.

@@ -22,6 +22,11 @@ struct ManagerSearch {
     /// Managers that did not answer since the last session.
     private var silent: [String: Moment] = [:]
     private var began = Moment.zero
+    /// Since when attempts have not reached each manager, and the last session's has been silent.
+    private var missed: [String: Moment] = [:]
+    private var quietSince: [String: Moment] = [:]
+    /// The manager through which the best one is tried.
+    private(set) var relay: String?
     var generator: SeededGenerator
 
     init(_ managers: [String], seed: UInt64) {
@@ -37,19 +42,25 @@ struct ManagerSearch {
         return now.advanced(milliseconds: NodeSession.Rules.reachMilliseconds)
     }
 
-    mutating func reach() { unreached = 0 }
+    mutating func reach() {
+        unreached = 0
+        if relay == nil, let best { (missed[best], quietSince[best]) = (nil, nil) }
+    }
+
+    /// The manager of the session has not answered since then.
+    mutating func noteSilence(since: Moment) { if let best { quietSince[best] = since } }
 
     /// Takes over the managers that the current one names; that one stays the best.
     mutating func welcome(_ others: [String]) {
         refused = 0
         hops = 0
-        silent = [:]
+        (silent, missed, quietSince) = ([:], [:], [:])
         managers = managers.prefix(1) + others.filter { $0 != best }
     }
 
     /// Makes a manager the best one, as the operator says.
     mutating func prefer(_ manager: String) {
-        refused = 0
+        (refused, relay) = (0, nil)
         managers = [manager] + managers.filter { $0 != manager }
     }
 
@@ -58,10 +69,17 @@ struct ManagerSearch {
     /// False if the node should pause before its next attempt: others name a manager that has died
     /// until they have elected a new one.
     mutating func follow(_ leader: String, at now: Moment) -> Bool {
-        guard !leader.isEmpty, (silent[leader] ?? .zero) <= now, let last = best, last != leader,
+        let since = missed[leader].map { min($0, quietSince[leader] ?? $0) }
+        let isCutOff =
+            relay == nil
+            && since.map { $0.advanced(milliseconds: NodeSession.Rules.detourMilliseconds) <= now }
+                == true
+        guard !leader.isEmpty, isCutOff || (silent[leader] ?? .zero) <= now, let last = best,
+            last != leader,
             hops < NodeSession.Rules.hopsMax
         else { return false }
         hops += 1
+        relay = isCutOff ? last : nil
         managers = [leader] + managers.dropFirst().filter { $0 != leader } + [last]
         return true
     }
@@ -69,8 +87,13 @@ struct ManagerSearch {
     /// Notes the end of an attempt or a connection, and returns when the next attempt is due.
     mutating func fail(_ end: End, at now: Moment) -> Moment {
         hops = 0
+        // The next attempts go straight again, and a relay that has failed is no refusal of the node.
+        let isDetour = relay.take() != nil
+        let end = isDetour && end == .refused ? .leaderless : end
+        if isDetour, end != .unreached, let best { (missed[best], quietSince[best]) = (nil, nil) }
         if end == .unreached, let best {
             silent[best] = now.advanced(milliseconds: NodeSession.Rules.leaderlessMax)
+            missed[best] = missed[best] ?? now
         }
         // The manager of the last session is asked first, as it most likely still leads.
         if end != .lost, !managers.isEmpty { managers.append(managers.removeFirst()) }

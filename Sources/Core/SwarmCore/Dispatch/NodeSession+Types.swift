@@ -41,6 +41,8 @@ extension NodeSession {
     package enum Output: Sendable {
         /// Connect to a manager, such as `10.0.0.1:2377`, or take one of the `EarlierAttempts`.
         case connect(String)
+        /// Connect to the leader through another manager.
+        case detour(to: String, through: String)
         case send(NodeMessage)
         /// Close the connection once everything before was sent, and pass in no more of it.
         case close
@@ -84,6 +86,11 @@ extension NodeSession {
         ///
         /// Two managers may each name the other for a moment.
         static let hopsMax = 2
+        /// For so many milliseconds the leader has to be out of reach before a detour.
+        ///
+        /// Other managers name a leader that has died for less than that.
+        static let detourMilliseconds: UInt64 = 3_000
+
         /// Calls that wait for a session.
         static let callsMax = 1_000
         /// The time in milliseconds from one attempt to the next while no manager can be reached.

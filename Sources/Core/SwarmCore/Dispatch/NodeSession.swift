@@ -145,6 +145,7 @@ package struct NodeSession: ~Copyable, Engine {
         case .away: if limit <= now { connect(at: now) }
         case .connecting, .greeting, .open:
             if limit <= now {
+                if phase == .open { search.noteSilence(since: proven) }
                 put(.close)
                 fail("it does not answer", at: now)
             }
@@ -189,7 +190,7 @@ package struct NodeSession: ~Copyable, Engine {
         }
         phase = .connecting
         limit = search.begin(at: now)
-        put(.connect(manager))
+        put(search.relay.map { .detour(to: manager, through: $0) } ?? .connect(manager))
     }
 
     private mutating func greet(at now: Moment) {

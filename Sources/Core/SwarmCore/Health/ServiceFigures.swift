@@ -17,7 +17,8 @@ package struct ServiceFigures: Sendable {
         let status = ServiceStatus(service, in: state)
         let wanted =
             status.isByNode
-            ? status.slots.count { $0.presence != .excluded } : service.spec.replicaCount
+            ? status.slots.count { $0.presence != .excluded }
+            : Int(clamping: service.spec.replicaCount)
         let done = status.slots.count { $0.status == .completed }
         replicas = (
             service.isStopped ? 0 : max(wanted - done, 0),

@@ -84,7 +84,7 @@ package struct Rebalance {
             ?? state.cluster.flatMap { PlacementStrategy($0.value.spec.annotations.labels) }
         let isPlain =
             strategy ?? .spread == .spread
-            && service.spec.task.placement?.preferences.isEmpty != false
+            && service.spec.task.placement?.spreadOver.isEmpty != false
         guard !nodes.isEmpty, isPlain || !evensNodes else { return nil }
         let (judge, counts) = (
             PlacementCheck(service.spec),

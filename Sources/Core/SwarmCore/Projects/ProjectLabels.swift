@@ -174,11 +174,11 @@ extension ServiceSpec {
         guard task.container?.registryAuth == nil else { return nil }
         return annotations.labels[ServiceLabel.projectAccess].flatMap(RegistryAccess.init)
     }
+}
 
-    extension String {
-        /// Whether it is a path at which nodes have their own time zone, so that a mount ties no service.
-        package var isOfTimeZone: Bool {
-            ["/etc/localtime", "/etc/timezone"].contains(self) || hasPrefix("/usr/share/zoneinfo")
-        }
+extension String {
+    /// Whether it is a path at which nodes have their own time zone, so that a mount ties no service.
+    package var isOfTimeZone: Bool {
+        ["/etc/localtime", "/etc/timezone"].contains(self) || hasPrefix("/usr/share/zoneinfo")
     }
 }

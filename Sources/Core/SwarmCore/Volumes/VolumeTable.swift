@@ -174,11 +174,11 @@ extension ClusterState {
     mutating func announce(_ event: VolumeEvent, _ stamp: Stamp) {
         changes.append(Change(version: stamp.version, content: .volume(Shared(event))))
     }
+}
 
-    extension ClusterState {
-        /// The volumes and folders whose data tasks have on a node.
-        package func homeVolumes(on node: NodeID) -> [String] {
-            volumes.allRecords.filter { $0.node == node && $0.isOwned && !$0.isMissing }.map(\.name)
-        }
+extension ClusterState {
+    /// The volumes and folders whose data tasks have on a node.
+    package func homeVolumes(on node: NodeID) -> [String] {
+        volumes.allRecords.filter { $0.node == node && $0.isOwned && !$0.isMissing }.map(\.name)
     }
 }

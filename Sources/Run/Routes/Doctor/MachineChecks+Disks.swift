@@ -46,7 +46,7 @@ extension MachineChecks {
         for image in (try? await engine.get("/images/json?shared-size=1"))?.arrayValue ?? [] {
             let own = size(image["Size"]) - min(size(image["SharedSize"]), size(image["Size"]))
             let isUsed = containers.contains { $0["ImageID"] == image["Id"] }
-            contents[keyPath: isUsed ? \.usedImages : \.unusedImages] += own
+            if isUsed { contents.usedImages += own } else { contents.unusedImages += own }
         }
         for volume in await usage?["Volumes"]?.arrayValue ?? [] {
             contents.volumes[volume["Name"]?.stringValue ?? ""] = size(volume["UsageData"]?["Size"])

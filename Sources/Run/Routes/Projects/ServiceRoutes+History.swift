@@ -1,3 +1,4 @@
+import Manager
 import ClusterWire
 import DockerWire
 package import JSONWire

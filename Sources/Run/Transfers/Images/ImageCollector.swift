@@ -1,3 +1,4 @@
+import HTTPClient
 package import Agent
 import Base
 import FoundationEssentials
@@ -21,7 +22,7 @@ package final class ImageCollector: Sendable {
         images = Watched((try? PulledImages(callBytes: bytes ?? [])) ?? PulledImages())
     }
 
-    private static var now: Int64 { Timestamp.now.nanoseconds }
+    private static var now: Int64 { Int64(Date.now.timeIntervalSince1970 * 1e9) }
 
     /// Runs `pull`, and notes the image that the name has afterwards.
     package func record(

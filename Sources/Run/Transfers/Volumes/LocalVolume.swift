@@ -220,15 +220,15 @@ extension EngineClient {
                 )
             }
     }
+}
 
-    extension CallFailure {
-        /// Names a helper program's first error.
-        init(_ failure: Program.Failure) {
-            self = .refused(
-                failure.isMissing
-                    ? "install \(failure.program)"
-                    : "\(failure.program) has failed: \(failure.message.prefix { !$0.isNewline })"
-            )
-        }
+extension CallFailure {
+    /// Names a helper program's first error.
+    init(_ failure: Program.Failure) {
+        self = .refused(
+            failure.isMissing
+                ? "install \(failure.program)"
+                : "\(failure.program) has failed: \(failure.message.prefix { !$0.isNewline })"
+        )
     }
 }

@@ -89,7 +89,7 @@ struct LinearPattern {
                 start = try add(.fork([]))
                 steps[start] = .fork([try compile(node, before: start), next])
             }
-            for _ in least..<most ?? least {
+            for _ in least..<(most ?? least) {
                 start = try add(.fork([try compile(node, before: start), next]))
             }
             for _ in 0..<least { start = try compile(node, before: start) }

@@ -93,10 +93,10 @@ extension SwarmTask {
         let end = isLive ? now : times.last?.time ?? now
         return start.advanced(by: RestartRule.provenAfter) <= end
     }
+}
 
-    extension Service {
-        fileprivate func hasVersion(of task: SwarmTask) -> Bool {
-            task.template === template || keeps(task.template)
-        }
+extension Service {
+    fileprivate func hasVersion(of task: SwarmTask) -> Bool {
+        task.template === template || keeps(task.template)
     }
 }
