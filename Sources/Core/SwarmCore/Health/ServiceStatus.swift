@@ -136,7 +136,11 @@ package struct ServiceStatus: Sendable {
     // MARK: Slots
 
     private func slot(_ place: TaskSlot) -> Slot? {
-        guard let task = place.tasks.last else { return nil }
+        guard var task = place.tasks.last else { return nil }
+        // After a rollback, the task of the failed update is newer than the one that has kept running.
+        if !task.value.isLive, !isCurrent(task), let kept = place.standing.last(where: isCurrent) {
+            task = kept
+        }
         var slot = Slot(
             place: place,
             task: task,
