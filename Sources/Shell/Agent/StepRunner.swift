@@ -223,10 +223,12 @@ struct StepRunner: Sendable {
             return Work.Failure(isFinal ? .final : .unknown, "\(error)")
         }
         switch fault {
-        case .refused(let status, _):
+        case .refused(let status, let message):
             // An engine that refuses a start has tried it, and a task is started once.
             if case .start = step { return Work.Failure(.final, "\(fault)") }
-            return Work.Failure(status < 500 ? .final : .passing, "\(fault)")
+            // containerd's store says so of another image that is being removed meanwhile.
+            let isRace = message.contains("content digest")
+            return Work.Failure(status < 500 && !isRace ? .final : .passing, "\(fault)")
         case .lost(let error): return Work.Failure(error.isUnsent ? .passing : .unknown, "\(fault)")
         case .unreadable: return Work.Failure(.unknown, "\(fault)")
         }
