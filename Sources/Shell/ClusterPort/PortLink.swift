@@ -76,6 +76,7 @@ final class PortLink {
 /// All connections, and how many strangers are among them.
 struct PortLinkTable {
     private(set) var links: [UInt64: PortLink] = [:]
+    var passed = PassedConnections()
     private var strangers: [IPAddress: Int] = [:]
     private var strangerCount = 0
     private var last: UInt64 = 0

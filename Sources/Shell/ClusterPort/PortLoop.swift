@@ -28,7 +28,7 @@ struct PortLoop: ~Copyable {
     /// Connections with frames to send in this turn.
     var queued: [PortLink] = []
     private var scratch = StreamScratch()
-    private var passed = PassedConnections()
+
     /// Given up for a moment to accept a connection when no descriptor is left.
     private var spare = try? Descriptor.spare()
     private var isStopped = false
@@ -60,7 +60,7 @@ struct PortLoop: ~Copyable {
                 if let link = table[event.token] {
                     serve(link, event.ready)
                 } else {
-                    passed.serve(event.token, &scratch.cipher, sockets.poller)
+                    table.passed.serve(event.token, &scratch.cipher, sockets.poller)
                 }
             }
             if events.contains(where: { $0.token == PortSockets.inboxToken }) { takePosts() }
@@ -170,7 +170,8 @@ struct PortLoop: ~Copyable {
     /// Only other managers are reached so, and they check the certificate.
     private mutating func pass(_ link: PortLink, by detour: Detour) {
         drop(link, nil)
-        guard dispatch.isManager(at: detour.target), passed.admits(link.address, sockets.poller),
+        guard dispatch.isManager(at: detour.target),
+            table.passed.admits(link.address, sockets.poller),
             let descriptor = link.stream.takeDescriptor()
         else { return counters.add(.refusedHandshake) }
         let tokens = (table.newToken(), table.newToken())
@@ -181,7 +182,7 @@ struct PortLoop: ~Copyable {
             tokens: tokens,
             sockets.poller
         ) {
-            passed.add(connection)
+            table.passed.add(connection)
         }
     }
 

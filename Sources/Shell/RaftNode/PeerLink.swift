@@ -48,8 +48,8 @@ final class PeerLink {
 
     private(set) var stage = Stage.down
     private var changedAt = Moment.zero
-    private var retryAt = Moment.zero
-    private var retryWait = retryMin
+    /// The next attempt, and the delay after it.
+    private var pace = (at: Moment.zero, wait: retryMin)
     private var isRefused = false
     /// Whether the peer had the time to refuse this node, and did not.
     private var isTaken = false
@@ -90,7 +90,7 @@ final class PeerLink {
     /// When to connect again, or to give up the current attempt.
     var dialAt: Moment? {
         switch stage {
-        case .down: retryAt
+        case .down: pace.at
         case .connecting: changedAt.advanced(milliseconds: Self.connectMax)
         case .securing: changedAt.advanced(milliseconds: Self.secureMax)
         case .up: nil
@@ -123,15 +123,15 @@ final class PeerLink {
     /// The peer sent a message, so its process runs: the next attempt to connect comes sooner.
     func isReceived() {
         if stage != .down || isRefused { return }
-        retryWait = Self.retryMin
-        retryAt = min(retryAt, changedAt.advanced(milliseconds: Self.retryMin))
+        pace.wait = Self.retryMin
+        pace.at = min(pace.at, changedAt.advanced(milliseconds: Self.retryMin))
     }
 
     /// This node has another certificate, which the peer may accept.
     func retry() {
         isRefused = false
-        retryWait = Self.retryMin
-        retryAt = .zero
+        pace.wait = Self.retryMin
+        pace.at = .zero
     }
 
     /// Begins to connect; call this at `dialAt`.
@@ -147,8 +147,8 @@ final class PeerLink {
     ) throws(PeerFault) {
         if stage != .down { throw .system(.timedOut("connect \(address.endpoint)")) }
         changedAt = now
-        retryAt = now.advanced(milliseconds: retryWait)
-        retryWait = min(2 * retryWait, isRefused ? Self.refusedRetryMax : Self.retryMax)
+        pace.at = now.advanced(milliseconds: pace.wait)
+        pace.wait = min(2 * pace.wait, isRefused ? Self.refusedRetryMax : Self.retryMax)
         let relay = detour.choose(among: security == nil || isRefused ? [] : relays, at: now)
         do throws(SystemError) {
             // A probe only exists after a detour, which a straight attempt follows.
@@ -286,8 +286,8 @@ final class PeerLink {
     func drop(_ fault: PeerFault?, at now: Moment, _ poller: borrowing Poller) {
         if let raw = channel.descriptor?.raw { poller.remove(raw) }
         if stage == .up, changedAt.advanced(milliseconds: Self.steadyAfter) <= now {
-            retryWait = Self.retryMin
-            retryAt = now
+            pace.wait = Self.retryMin
+            pace.at = now
         }
         isRefused = fault?.isLasting ?? false
         isTaken = false

@@ -24,11 +24,7 @@ extension DockerCall {
         case ("DELETE", let name?, 1):
             guard isManager, let network = try removableNetwork(name) else { return .engine }
             try node.checkWriter()
-            // `docker stack rm` removes the networks last.
-            let history = ProjectHistory(of: network.spec.annotations.stack, in: state)
-            return .propose(
-                [.removeNetwork(network.id)] + (history.services.isEmpty ? history.removals : [])
-            ) {
+            return .propose(state.commands(toRemove: network)) {
                 Self.reply($0, or: DockerReply(status: 204))
             }
         default: return .engine

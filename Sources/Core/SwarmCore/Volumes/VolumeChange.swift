@@ -58,10 +58,8 @@ package struct VolumeChange: Hashable, Sendable {
 
 extension ClusterState {
     mutating func change(_ change: VolumeChange, _ stamp: Stamp) throws(Rejection) {
-        guard
-            rulesVersion
-                >= (change.step == .adopt ? .keptData : change.step == .unpin ? .pins : .volumes)
-        else {
+        let newer: [VolumeChange.Step: RulesVersion] = [.unpin: .pins, .adopt: .keptData]
+        guard rulesVersion >= (newer[change.step] ?? .volumes) else {
             throw Rejection(.failedPrecondition, "upgrade Waggle on all managers first")
         }
         switch change.step {

@@ -136,6 +136,12 @@ extension Annotations {
 }
 
 extension ClusterState {
+    /// `docker stack rm` removes the networks last, so that ends the history of a project without services.
+    package func commands(toRemove network: Network) -> [Command] {
+        let history = ProjectHistory(of: network.spec.annotations.stack, in: self)
+        return [.removeNetwork(network.id)] + (history.services.isEmpty ? history.removals : [])
+    }
+
     /// Whether it is a job without a schedule, or a command that has ended by itself.
     func runsOnce(_ service: Service) -> Bool {
         if service.spec.mode?.isJob == true {
