@@ -18,7 +18,7 @@ services:
       - /var/run/docker.sock:/var/run/docker.sock:ro
       - certificates:/certificates
     deploy:
-      labels: {waggle.volumes: anywhere}
+      labels: {waggle.volumes: failover}
       placement: {constraints: [node.role == manager]}
 
   app:
