@@ -80,7 +80,7 @@ final class LinkedNode: Sendable {
                 case .answerCall(let id, let request, _): notes.logs.append((id, request))
                 case .trouble(let reason): notes.trouble = reason?.description
                 case .settled(let number): notes.settled = number
-                case .connect, .send, .close, .renew, .renewed, .leaving, .drained: break
+                case .connect, .detour, .send, .close, .renew, .renewed, .leaving, .drained: break
                 }
             }
         }

@@ -8,7 +8,8 @@ import Testing
 struct LogQueueTests {
     @Test("a stalled reader blocks nobody, and learns how many lines it has missed")
     func stalled() {
-        let (gate, written) = (DispatchSemaphore(value: 0), Mutex(""))
+        let gate = DispatchSemaphore(value: 0)
+        let written = Mutex("")
         let queue = LogQueue { text in
             gate.wait()
             gate.signal()

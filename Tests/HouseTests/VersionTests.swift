@@ -18,7 +18,7 @@ struct VersionTests {
 
     /// The code that treats the rules and the nodes of 0.4.0 as they were; it goes when the floor rises.
     private static let upgrading: Set<String> = [
-        "Dispatch+Requests", "ServicePlan+Containers", "VolumeSurveyor", "UpgradeHold",
+        "Dispatch+Requests", "ServicePlan+Containers", "VolumeSurveyor", "UpgradeHold", "NodeLevel",
     ]
 
     /// The names of the files that compare the rules or a node's level.

@@ -29,6 +29,8 @@ struct WaitingTests {
         "OperationRunner": (2, "the delay that `OverlayPlan` has chosen"),
         "Timeout": (1, "it defines a deadline"),
         "QueryLogWriter": (1, "the query path wakes no other thread"),
+        "LogQueue": (1, "it waits for an event, with a limit"),
+        "ImageCollector": (1, "an engine does not announce its start"),
         "SwarmQueries": (2, "the same, and the pause before a node is called again"),
         "WorkerInbox": (1, "it waits for an event, without a limit"),
         "SocketOpener": (1, "it waits for an event, without a limit"),

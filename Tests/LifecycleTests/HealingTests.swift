@@ -51,7 +51,7 @@ struct HealingTests {
         let role: NodeRole = seed % 2 == 0 ? .worker : .manager
         let machine = try #require(world.machines.first { $0 !== leader && $0.role == role })
         let containers = machine.engine.running
-        machine.cutFrom = leader
+        world.links.cutPair = [machine, leader]
         for _ in 0..<60 {
             world.advance(milliseconds: 1_000)
             #expect(machine.node.flatMap(world.state.node)?.status.state != .down)

@@ -52,7 +52,7 @@ struct SwarmEncryptionTests {
                 return try await manager.docker(line).status == 0
             }
         )
-        try await manager.done("network create -d overlay plain")
+        try await manager.done("network create -d overlay --opt encrypted=false plain")
         try await manager.done("network create -d overlay --opt encrypted secret")
         for network in ["plain", "secret"] {
             for (node, other) in [("one", "two"), ("two", "one")] {
@@ -128,7 +128,7 @@ struct SwarmEncryptionTests {
         }
     }
 
-    @Test("a node without wireguard-tools gets no task of an encrypted network, and says so")
+    @Test("a single node without wireguard-tools runs its tasks, and tells a second one")
     func withoutTools() async throws {
         let folder = try Folder()
         defer { folder.remove() }
@@ -141,7 +141,24 @@ struct SwarmEncryptionTests {
             try await node.done("swarm init --advertise-addr 127.0.0.1")
             try await node.done("network create -d overlay --opt encrypted secret")
             try await node.create("web", words("--network secret"), SwarmSession.server)
-            #expect(await node.shows("web", "it cannot encrypt: install wireguard-tools"))
+            try await expectRefusal(by: node, "install wireguard-tools")
+        }
+    }
+
+    private func expectRefusal(by manager: SwarmSession, _ text: String) async throws {
+        #expect(await manager.runs("web", 1, image: "box:1"))
+        let token = try await manager.done("swarm join-token -q worker")
+        let start = Node.Start(
+            configuration: #"{"engine": null}"#,
+            prefix: ["nsenter", "--net=/run/netns/\(manager.engine.space)"]
+        )
+        try await withNode(start) { other in
+            let join = [
+                "docker", "-H", "unix://\(other.socket)", "swarm", "join", "--token", token,
+                "127.0.0.1:2377",
+            ]
+            let outcome = try await Harness.run(join)
+            #expect(outcome.error.contains("cannot encrypt; there, \(text)"), "\(outcome)")
         }
     }
 
@@ -167,7 +184,7 @@ struct SwarmEncryptionTests {
             try await node.done("swarm init --advertise-addr 127.0.0.1")
             try await node.done("network create -d overlay --opt encrypted secret")
             try await node.create("web", words("--network secret"), SwarmSession.server)
-            #expect(await node.shows("web", "it cannot encrypt: \(slow): it timed out"))
+            try await expectRefusal(by: node, "\(slow): it timed out")
         }
     }
 }

@@ -116,7 +116,7 @@ struct SwarmHealingTests {
 
             for session in cluster.nodes { try await ip(session, "link set mtu 1280") }
             let hasMTU = try await eventually {
-                try await two.docker("exec \(second) busybox ip link").text.contains("mtu 1230")
+                try await two.docker("exec \(second) busybox ip link").text.contains("mtu 1170")
             }
             #expect(hasMTU)
 

@@ -49,7 +49,7 @@ struct SwarmOptionsTests {
             "name=small,\(option).ifname=wan,\(option).sysctls=net.ipv4.conf.IFNAME.log_martians=1"
         let task = try await start("tuned", "--network \(flags)", on: node)
         let files = "/sys/class/net/wan/mtu /proc/sys/net/ipv4/conf/wan/log_martians"
-        #expect(try await node.done("exec \(task) cat \(files)") == "1250\n1")
+        #expect(try await node.done("exec \(task) cat \(files)") == "1190\n1")
         #expect(await node.fetches("tuned", from: task))
     }
 

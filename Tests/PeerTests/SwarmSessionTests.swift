@@ -154,7 +154,11 @@ struct SwarmSessionTests {
         defer { folder.remove() }
         let trace = folder.file("trace")
         let tracer = try await UnitSystemCallTests.tracer(to: trace)
-        try await SwarmSession.run(as: UnitTests.confined + (tracer ?? [])) { session in
+        // The tracer would wait for wireguard-go, which outlasts the daemon.
+        try await SwarmSession.run(
+            as: UnitTests.confined + (tracer ?? []),
+            environment: ["WAGGLE_OVERLAY_ENCRYPTED": "false"]
+        ) { session in
             let outside = try await session.docker("service ls")
             #expect(outside.error.contains("This node is not a swarm manager."))
             try await session.done("swarm init --advertise-addr 127.0.0.1")

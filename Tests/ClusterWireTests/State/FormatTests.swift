@@ -29,6 +29,17 @@ struct FormatTests {
         #expect(whole.state.requests == store.state.requests)
     }
 
+    @Test("a project's stored release opens")
+    func release() throws {
+        let state = try StateReader.state(of: FormatFixture.snapshot(rules: 12))
+        let release = try #require(ProjectHistory(of: "notes", in: state).lastWorking)
+        guard case .createService(_, let spec)? = try CommandBatch.read(release.data).commands.first
+        else {
+            throw Rejection(.notFound, "no spec")
+        }
+        #expect(release.number == 1 && spec.task.container?.image == "dump:1")
+    }
+
     @Test("entries and snapshots have the fields that their rules allow")
     func fields() throws {
         let old = Set(

@@ -4,7 +4,8 @@ import Raft
 import SwarmCore
 import Testing
 
-/// The log of `fixtures/cluster/12`: it continues that of `11` with a stack's task that keeps its container and its folder.
+/// The log of `fixtures/cluster/12`: it continues that of `11` with a stack's task that keeps its container and its folder,
+/// and with a project's release.
 struct NewestStory {
     private(set) var entries: [[UInt8]] = []
     private(set) var snapshot: [UInt8] = []
@@ -33,9 +34,46 @@ struct NewestStory {
         end.container?.hasOwnVolumes = true
         try add(.report(first, node, end), .repeatTask(first))
         _ = try addTask("wiki2", of: service, on: node, origin: first)
+        try addProject(on: node)
         snapshot = StateSnapshot.bytes(of: state)
         try answer(isLocal: false, from: node)
         try update(service, image: "wiki:3")
+    }
+
+    /// A job that has succeeded, in a project with a stored release and an imported volume.
+    private mutating func addProject(on node: NodeID) throws {
+        var spec = Self.spec(image: "dump:1")
+        spec.annotations.name = "notes_dump"
+        spec.annotations.labels = [ServiceLabel.stack: "notes", ServiceLabel.projectNode: "keeper"]
+        spec.mode = .replicatedJob(concurrentMax: 1, completions: 1)
+        let id = try #require(ServiceID("notesdump"))
+        try add(.createService(id, spec))
+        var task = NewTask(
+            id: try #require(TaskID("notesdump1")),
+            service: id,
+            specVersion: try #require(state.service(id)).specVersion
+        )
+        (task.slot, task.desired, task.jobIteration) = (1, .complete, .zero)
+        try add(
+            .createTask(task),
+            .assign(task.id, node, []),
+            .report(task.id, node, TaskStatus(state: .complete))
+        )
+        try add(.updateService(id, try #require(state.service(id)).meta.version, spec))
+        var ids = IDGenerator(seed: 1)
+        let data = CommandBatch([.createService(id, spec)], at: .zero).wireBytes
+        for command in ProjectHistory(of: "notes", in: state).commands(
+            toStore: data,
+            &ids,
+            at: .zero
+        ) {
+            try add(command)
+        }
+        try add(
+            .changeVolumes(
+                VolumeArchive("notes_data", .import(replaces: false)).adoption(on: node, id: 7)
+            )
+        )
     }
 
     private mutating func addNode(_ name: String) throws -> NodeID {

@@ -49,8 +49,7 @@ final class SwarmMachine {
     var requests = 0
 
     var faults: Set<SwarmFault> = []
-    /// The one machine that it does not reach, nor that one it.
-    weak var cutFrom: SwarmMachine?
+
     /// When something outside began to keep the node from its work; nil while nothing does.
     var awaySince: Moment?
     var backSince = Moment.zero

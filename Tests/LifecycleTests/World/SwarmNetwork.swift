@@ -155,7 +155,8 @@ extension SwarmWorld {
         guard let link = links.open[id] else { return }
         let (machine, host) = (machines[link.machine], managers[link.manager].machine)
         guard machine.hasPower, host?.hasPower ?? true else { return }
-        let way = [machine] + (link.relay.map { [machines[$0]] } ?? []) + [host]
+        let way: [SwarmMachine?] =
+            link.relay.map { [machine, machines[$0], host] } ?? [machine, host]
         let isCut =
             link.relay.map { !machines[$0].isDaemonUp } == true
             || zip(way, way.dropFirst()).contains {
@@ -178,9 +179,7 @@ extension SwarmWorld {
     /// Nil is for the only manager, which is always connected.
     func loses(from sender: SwarmMachine?, to receiver: SwarmMachine?) -> Bool {
         if sender === receiver { return false }
-        if sender?.cutFrom === receiver && receiver != nil
-            || receiver?.cutFrom === sender && sender != nil
-        {
+        if [sender, receiver].allSatisfy({ end in links.cutPair.contains { $0 === end } }) {
             return true
         }
         return [sender, receiver].contains { $0?.isCut ?? false } || sender?.isMute ?? false

@@ -53,6 +53,8 @@ final class SwarmWorld {
 
     struct Links {
         var open: [Dispatch.LinkID: SwarmLink] = [:]
+        /// Two machines that reach all others, but not each other.
+        var cutPair: [SwarmMachine] = []
         var count = 0
         /// When the last message from one manager to another arrives, by `from * nodes + to`.
         var arrivals: [Int: Moment] = [:]

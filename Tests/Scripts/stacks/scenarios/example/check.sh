@@ -31,8 +31,7 @@ for number in 1 2; do check "order $number is stored" prints "^$number\$" order;
 
 check "the backup starts" waggle_on 1 jobs run shop_backup
 eventually "it completes" prints 'shop_backup.*complete' waggle_on 1 jobs
-node=$(waggle_on 1 volume ls | grep shop_backups | grep -oPm1 'node\K\d')
-on "$node" run --rm --network none -v shop_backups:/backups box:1 sh -c 'cat /backups/*day.sql' > "$work/dump"
+waggle_on 1 volume export shop_backups | tar -xO --wildcards './*day.sql' > "$work/dump"
 check "the orders are lost" docker exec shop_db.1 psql -U postgres -c 'drop table orders'
 check "the dump is restored" docker exec -i shop_db.1 psql -U postgres < "$work/dump"
 check "the next order follows them" prints '^3$' order

@@ -24,7 +24,7 @@ follow() (
     advice=$(grep -oP "(?<=')($2)[^']*(?=')|^ +\K($2).*" "$work/said" | uniq) || exit
     # shellcheck disable=SC2317
     {
-        docker() { command docker -H "unix://$work/$node/waggle.sock" "${@/#busybox/sqlite}"; }
+        docker() { command docker -H "unix://$work/$node/waggle.sock" "$@"; }
         waggle() { waggle_on "$node" "$@"; }
         ssh() { node=${1#node} "${@:2}"; }
         # The nodes share this machine's files.
@@ -115,7 +115,7 @@ elsewhere() {
     NODE=2 check "it commits a row" lite notes-db-1 'insert into t values (1)'
     check "Compose ends" on 2 compose down
     check "node1 does not start without it" refuses 'has its data on node2' up
-    check "the advice is followed" follow 1 ssh
+    check "the advice is followed" follow 1 'waggle volume export'
     check "notes is deployed" up
     check "with the row" prints '^1$' lite notes_db.1 'select count(*) from t'
     remove notes
@@ -263,7 +263,7 @@ END
     add_rows site_db.1 20
     check "the database stops" docker service scale site_db=0
     eventually "and has no container" not prints site_db on 2 ps -a
-    on 2 run --rm -v site_data:/data sqlite tar -C /data -c . > "$work/backup.tar"
+    waggle_on 1 volume export site_data > "$work/backup.tar"
     check "it starts again" docker service scale site_db=1
 
     check "node2 is demoted" docker node demote node2
@@ -277,7 +277,7 @@ END
     check "the outdated copy is not taken in silence" refuses 'an older copy' up --take-over
     check "it is deleted" docker volume rm site_data
     check "nor is an empty one" refuses 'no data in it' up --take-over
-    check "the backup is restored" docker run --rm -i --label waggle.volumes=anywhere -v site_data:/data sqlite tar -C /data -x < "$work/backup.tar"
+    check "the backup is restored" waggle_on 1 volume import site_data --node node1 --replace < "$work/backup.tar"
     check "node1 takes over" up --take-over
     has_rows site_db.1 80
     check "no problem is left" not grep problem: "$work/said"
