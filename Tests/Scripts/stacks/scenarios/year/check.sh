@@ -122,7 +122,7 @@ if [ "$kind" = stack ]; then
     check "node2 returns" docker node update --availability active node2
     eventually "the app has both replicas" prints '^2/2' docker service ls -f name=shop_app --format '{{.Replicas}}'
     check "a rebalance names its moves" prints 'shop_app.[12]: node. -> node2' waggle_on 1 rebalance
-    eventually "and fills node2" prints 'shop_app.*healthy' on 2 ps
+    eventually "and fills node2" prints 'healthy.*shop_app' on 2 ps
     check "no order is lost" lost_nothing
 fi
 
