@@ -1,3 +1,4 @@
+import DockerWire
 import Base
 import Foundation
 import Gossip
@@ -289,8 +290,15 @@ struct SwarmGossipTests {
             try await one.add("web", at: 2)
             try await two.add("db", at: 3)
             #expect(try await one.sees(["db"]))
-            for route in [GossipRoute.leave, .addKey(""), .useKey("1")] {
-                #expect(try await one.gossip.answer(route, index: 0).status == 409)
+            let key = try #require(await one.gossip.engine.run?.keys.ring.primary)
+            let other = String(repeating: "A", count: 43) + "="
+            for route in [
+                GossipRoute.leave, .addKey(other), .useKey(KeyCipher.fingerprint(of: key)),
+            ] {
+                let fault = await #expect(throws: DockerFault.self) {
+                    try await one.gossip.answer(route, index: 0)
+                }
+                #expect(fault?.status == 409)
             }
             await one.gossip.leave()
             #expect(try await two.sees([]))
