@@ -78,22 +78,28 @@ package struct DomainName: Hashable, Comparable, Sendable, CustomStringConvertib
             bytes = []
             return
         }
+        var input = text.utf8.makeIterator()
+        if text.isEmpty { throw .empty }
         var labels: [UInt8] = []
-        var label: [UInt8] = []
-        var input = Array(text.utf8)[...]
-        if input.isEmpty { throw .empty }
-        labels.reserveCapacity(input.count + 1)
-        label.reserveCapacity(Self.labelBytesMax)
-        while let byte = input.popFirst() {
+        labels.reserveCapacity(text.utf8.count + 2)
+        var start = 0
+        labels.append(0)
+        while let byte = input.next() {
             if byte == UInt8(ascii: "\\") {
-                label.append(try Self.unescape(&input).foldedLetter)
+                labels.append(try Self.unescape(&input).foldedLetter)
             } else if byte == UInt8(ascii: ".") {
-                try Self.close(&label, into: &labels)
+                try Self.close(&labels, from: start)
+                start = labels.count
+                labels.append(0)
             } else {
-                label.append(byte.foldedLetter)
+                labels.append(byte.foldedLetter)
             }
         }
-        if !label.isEmpty { try Self.close(&label, into: &labels) }
+        if start == labels.count - 1 {
+            labels.removeLast()
+        } else {
+            try Self.close(&labels, from: start)
+        }
         if labels.count > Self.bytesMax { throw .length(bytes: labels.count) }
         bytes = labels
     }
@@ -102,9 +108,12 @@ package struct DomainName: Hashable, Comparable, Sendable, CustomStringConvertib
     ///
     /// Throws: `.length` when the result is too long.
     package init(_ left: DomainName, under right: DomainName) throws(NameError) {
-        let joined = left.bytes + right.bytes
-        if joined.count > Self.bytesMax { throw .length(bytes: joined.count) }
-        bytes = joined
+        let count = left.bytes.count + right.bytes.count
+        if count > Self.bytesMax { throw .length(bytes: count) }
+        bytes = [UInt8](capacity: count) { out in
+            for byte in left.bytes { out.append(byte) }
+            for byte in right.bytes { out.append(byte) }
+        }
     }
 
     package var isRoot: Bool { bytes.isEmpty }
@@ -141,7 +150,10 @@ package struct DomainName: Hashable, Comparable, Sendable, CustomStringConvertib
     /// Whether the name is `other` or ends in it at a label boundary.
     package func isAtOrBelow(_ other: DomainName) -> Bool {
         let cut = bytes.count - other.bytes.count
-        guard cut >= 0, bytes[cut...].elementsEqual(other.bytes) else { return false }
+        if cut < 0 { return false }
+        for index in other.bytes.indices where bytes[cut + index] != other.bytes[index] {
+            return false
+        }
         var at = 0
         while at < cut { at += 1 + Int(bytes[at]) }
         return at == cut
@@ -158,14 +170,18 @@ package struct DomainName: Hashable, Comparable, Sendable, CustomStringConvertib
     /// Characters with a meaning in zone text (RFC 1035 §5.1) are escaped with a backslash.
     package var description: String {
         if isRoot { return "." }
-        var text = ""
-        for start in labelStarts {
-            if start > 0 { text += "." }
-            for byte in bytes[(start + 1)...(start + Int(bytes[start]))] {
-                text += Self.escaped(byte)
+        var text: [UInt8] = []
+        text.reserveCapacity(bytes.count)
+        var nextLabel = 0
+        for (index, byte) in bytes.enumerated() {
+            if index == nextLabel {
+                if index > 0 { text.append(UInt8(ascii: ".")) }
+                nextLabel += 1 + Int(byte)
+            } else {
+                Self.escape(byte, into: &text)
             }
         }
-        return text
+        return String(decoding: text, as: UTF8.self)
     }
 
     /// Hashes eight bytes at a time.
@@ -187,22 +203,18 @@ package struct DomainName: Hashable, Comparable, Sendable, CustomStringConvertib
         left.bytes.lexicographicallyPrecedes(right.bytes)
     }
 
-    private static func close(
-        _ label: inout [UInt8],
-        into labels: inout [UInt8]
-    ) throws(NameError) {
-        guard (1...labelBytesMax).contains(label.count) else {
-            throw .label(bytes: label.count)
-        }
-        labels.append(UInt8(label.count))
-        labels += label
-        label.removeAll(keepingCapacity: true)
+    /// Writes the length of the last label into the byte before it.
+    private static func close(_ labels: inout [UInt8], from start: Int) throws(NameError) {
+        let count = labels.count - start - 1
+        guard (1...labelBytesMax).contains(count) else { throw .label(bytes: count) }
+        labels[start] = UInt8(count)
     }
 
-    private static func unescape(_ input: inout ArraySlice<UInt8>) throws(NameError) -> UInt8 {
-        guard let first = input.popFirst() else { throw .escape }
+    private static func unescape(_ input: inout String.UTF8View.Iterator) throws(NameError) -> UInt8
+    {
+        guard let first = input.next() else { throw .escape }
         guard (48...57).contains(first) else { return first }
-        guard let second = input.popFirst(), let third = input.popFirst(),
+        guard let second = input.next(), let third = input.next(),
             (48...57).contains(second), (48...57).contains(third)
         else { throw .escape }
         let value = Int(first - 48) * 100 + Int(second - 48) * 10 + Int(third - 48)
@@ -210,16 +222,15 @@ package struct DomainName: Hashable, Comparable, Sendable, CustomStringConvertib
         return byte
     }
 
-    private static func escaped(_ byte: UInt8) -> String {
+    private static func escape(_ byte: UInt8, into text: inout [UInt8]) {
         switch byte {
         case UInt8(ascii: "."), UInt8(ascii: "\\"), UInt8(ascii: ";"), UInt8(ascii: "\""),
             UInt8(ascii: "("), UInt8(ascii: ")"), UInt8(ascii: "@"), UInt8(ascii: "$"):
-            return "\\" + String(UnicodeScalar(byte))
+            text += [UInt8(ascii: "\\"), byte]
         case 0x21...0x7e:
-            return String(UnicodeScalar(byte))
+            text.append(byte)
         default:
-            let digits = String(byte)
-            return "\\" + String(repeating: "0", count: 3 - digits.count) + digits
+            text += [UInt8(ascii: "\\"), 48 + byte / 100, 48 + byte / 10 % 10, 48 + byte % 10]
         }
     }
 }

@@ -15,7 +15,9 @@ extension Sequence {
     package func sorted(by precedes: (Element, Element) -> Bool) -> [Element] {
         var elements = Array(self)
         if elements.count > insertionSortCountMax {
-            let order = sortedPositions(elements.count) { precedes(elements[$0], elements[$1]) }
+            // An array would copy both elements for each comparison.
+            let all = elements.span
+            let order = sortedPositions(all.count) { precedes(all[$0], all[$1]) }
             return order.map { elements[$0] }
         }
         for end in elements.indices {

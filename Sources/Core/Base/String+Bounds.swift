@@ -12,7 +12,8 @@ extension String {
     ///
     /// `keepsLayout`: whether line feeds and tabs stay.
     package func printable(keepsLayout: Bool = false) -> String {
-        let scalars = unicodeScalars.lazy.map { scalar -> Unicode.Scalar in
+        if utf8.allSatisfy({ (0x20..<0x7f).contains($0) }) { return self }
+        let scalars = unicodeScalars.map { scalar -> Unicode.Scalar in
             switch scalar.value {
             case 0x09, 0x0a: keepsLayout ? scalar : "?"
             case ..<0x20, 0x7f...0x9f, 0x2028...0x202e, 0x2066...0x2069: "?"

@@ -33,9 +33,20 @@ package struct Endpoint: Sendable {
         var containerID: String?
         var ports: [ServicePort] = []
         var tie: Tie = .static
-        var check: EndpointCheck?
-        var health: CheckResult?
+        var check: Rare<EndpointCheck>?
+        var health: Rare<CheckResult>?
         var target: DomainName?
+    }
+
+    /// A large value that takes only a reference's room in the many endpoints without one.
+    private enum Rare<Value: Hashable & Sendable>: Hashable, Sendable {
+        indirect case stored(Value)
+
+        var value: Value {
+            switch self {
+            case .stored(let value): value
+            }
+        }
     }
 
     /// On the heap, so that reading one field does not copy all of them.
@@ -93,14 +104,14 @@ package struct Endpoint: Sendable {
 
     /// How this node probes it; nil for the endpoints of other nodes.
     package var check: EndpointCheck? {
-        get { more?.details.check }
-        set { if newValue != check { change { $0.check = newValue } } }
+        get { more?.details.check?.value }
+        set { if newValue != check { change { $0.check = newValue.map(Rare.stored) } } }
     }
 
     /// The last result of its check; nil before the first one.
     package var health: CheckResult? {
-        get { more?.details.health }
-        set { if newValue != health { change { $0.health = newValue } } }
+        get { more?.details.health?.value }
+        set { if newValue != health { change { $0.health = newValue.map(Rare.stored) } } }
     }
 
     /// The name that its names are aliases of; such an endpoint has no address, service or check.
@@ -119,6 +130,16 @@ package struct Endpoint: Sendable {
         var details = more?.details ?? Details()
         edit(&details)
         more = details == Details() ? nil : More(details)
+    }
+
+    /// Uses the memory of another task of its service for what both have in common.
+    mutating func share(with other: Endpoint) {
+        if network == other.network { network = other.network }
+        if more?.details == other.more?.details {
+            more = other.more
+        } else if service == other.service {
+            change { $0.service = other.service }
+        }
     }
 
     /// Whether both have the same names, addresses and ports, whatever their owners and conditions.

@@ -6,6 +6,8 @@ import Base
 package struct EndpointStore: Sendable {
     private var slots: [Endpoint?] = []
     private var freePlaces: [UInt32] = []
+    /// One task for each name of a service, whose memory the later ones share.
+    private var firstTasks: [DomainName: UInt32] = [:]
     /// Own endpoints only: ids of remote endpoints are not unique here.
     private var placesByID: [String: UInt32] = [:]
 
@@ -36,6 +38,10 @@ package struct EndpointStore: Sendable {
     ///
     /// The id of an own endpoint must be new.
     mutating func insert(_ endpoint: Endpoint) -> UInt32 {
+        var endpoint = endpoint
+        let service = endpoint.service?.name
+        let first = service.flatMap { firstTasks[$0] }.flatMap { slots[Int($0)] }
+        if let first { endpoint.share(with: first) }
         let place: UInt32
         if let free = freePlaces.popLast() {
             place = free
@@ -44,6 +50,7 @@ package struct EndpointStore: Sendable {
             place = UInt32(slots.count)
             slots.append(endpoint)
         }
+        if let service, first == nil { firstTasks[service] = place }
         if endpoint.gossip == nil { placesByID[endpoint.id] = place }
         if endpoint.gossip == nil, endpoint.isContainer { containerIDs.insert(endpoint.id) }
         return place
@@ -54,8 +61,7 @@ package struct EndpointStore: Sendable {
         else {
             return nil
         }
-        slots[Int(place)] = nil
-        freePlaces.append(place)
+        free(place)
         containerIDs.remove(id)
         return (place, endpoint)
     }
@@ -65,9 +71,16 @@ package struct EndpointStore: Sendable {
     mutating func remove(at place: UInt32) -> Endpoint? {
         guard let endpoint = slots[Int(place)] else { return nil }
         precondition(endpoint.gossip != nil, "an own endpoint goes by its id")
+        free(place)
+        return endpoint
+    }
+
+    private mutating func free(_ place: UInt32) {
+        if let service = slots[Int(place)]?.service?.name, firstTasks[service] == place {
+            firstTasks[service] = nil
+        }
         slots[Int(place)] = nil
         freePlaces.append(place)
-        return endpoint
     }
 
     mutating func change(_ id: String, _ edit: (inout Endpoint) -> Void) {

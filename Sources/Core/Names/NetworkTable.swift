@@ -275,7 +275,8 @@ extension NetworkTable {
         var shards = resized(for: nameCount + edits.all.count { !$0.isRemoved })
         var count = nameCount
         let mask = UInt64(shards.count - 1)
-        let ordered = edits.all.sorted { ($0.hash & mask, $0.hash) < ($1.hash & mask, $1.hash) }
+        var ordered = edits.all
+        ordered.sort { ($0.hash & mask, $0.hash) < ($1.hash & mask, $1.hash) }
         var kept: [NameShard.Kept] = []
         var start = 0
         while start < ordered.count {

@@ -117,21 +117,26 @@ package struct NameRecords: Hashable, Sendable {
 
     /// The same name with more sets; records of an existing type are merged.
     package func adding(_ more: [RecordSet]) -> NameRecords {
-        var merged = sets
-        for set in more {
-            let places = merged.indices.filter { merged[$0].type == set.type }
-            if places.isEmpty { merged.append(set) }
-            for index in places {
-                let old = merged[index]
-                merged[index] = RecordSet(
-                    type: set.type,
-                    ttl: min(old.ttl, set.ttl),
-                    data: old.data + set.data.filter { !old.data.contains($0) },
-                    glue: old.glue + set.glue.filter { !old.glue.contains($0) }
-                )
-                merged[index].isUnderNetwork = old.isUnderNetwork
-            }
+        var merged = NameRecords(sets: sets)
+        for set in more { merged.add(set) }
+        return merged
+    }
+
+    /// Adds one set in that way.
+    mutating func add(_ set: RecordSet) {
+        let place = sets.firstIndex { $0.type >= set.type } ?? sets.count
+        if place == sets.count || sets[place].type != set.type {
+            return sets.insert(set, at: place)
         }
-        return NameRecords(sets: merged)
+        for index in place..<sets.count where sets[index].type == set.type {
+            let old = sets[index]
+            sets[index] = RecordSet(
+                type: set.type,
+                ttl: min(old.ttl, set.ttl),
+                data: old.data + set.data.filter { !old.data.contains($0) },
+                glue: old.glue + set.glue.filter { !old.glue.contains($0) }
+            )
+            sets[index].isUnderNetwork = old.isUnderNetwork
+        }
     }
 }

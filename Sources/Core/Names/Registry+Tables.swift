@@ -134,9 +134,14 @@ extension Registry {
     ///
     /// Derives only the names that differ.
     package mutating func replace(zone: StaticZone, policy: NamePolicy? = nil) -> Effect {
+        replace(CompiledZone(zone, seed: seed, compiler: compiler), policy: policy)
+    }
+
+    /// The same with a table that is ready; nil keeps the records.
+    package mutating func replace(_ compiled: CompiledZone?, policy: NamePolicy? = nil) -> Effect {
         var effect = Effect()
-        let old = self.zone
-        self.zone = zone
+        let old = zone
+        zone = compiled?.zone ?? old
         if let policy, policy != self.policy {
             self.policy = policy
             for network in networks.keys.sorted() {
@@ -144,22 +149,24 @@ extension Registry {
                 touch([], of: network, &effect)
             }
         }
-        for name in old.differences(to: zone) {
-            var above = name.parent
-            while let network = above {
-                if networks[network] != nil, let relative = name.relative(to: network) {
-                    touch([relative], of: network, &effect)
-                }
-                above = network.parent
-            }
+        for network in compiled == nil ? [] : networks.keys.sorted() {
+            let names = old.differences(to: zone, under: network)
+            if !names.isEmpty { touch(names, of: network, &effect) }
         }
         flush()
-        tables.zone = zoneTable()
+        tables.zone = denying(compiled?.table ?? tables.zone)
         effect.everyView = true
         return effect
     }
 
-    func zoneTable() -> NetworkTable { table(of: zone.names.sorted { $0.key < $1.key }) }
+    /// A table of full names with the policy's denial.
+    func denying(_ table: NetworkTable) -> NetworkTable {
+        table.following(
+            TableEdits(seed: seed, image: compiler.image),
+            subnets: [],
+            denial: compiler.denial(.root, policy.negativeTTL)
+        )
+    }
 
     private func ownNames(
         of sandbox: Sandbox,
@@ -175,21 +182,10 @@ extension Registry {
         own.project = sandbox.owner?.projectNames ?? []
         own.hosts = sandbox.owner?.hosts ?? found.hosts
         if policy.profile != .docker, case let all = own.hosts.names, !all.isEmpty {
-            own.table = table(of: all.map { ($0, own.hosts.records(of: $0, ttl: policy.taskTTL)) })
+            let list = all.map { ($0, own.hosts.records(of: $0, ttl: policy.taskTTL)) }
+            own.table = denying(.make(of: list, seed: seed, compiler: compiler))
         }
         return own
-    }
-
-    private func table(of list: [(key: DomainName, value: NameRecords)]) -> NetworkTable {
-        var edits = TableEdits(seed: seed, image: compiler.image)
-        for (name, records) in list {
-            edits.set(name, to: NameBlock.Content(records: records, sources: [], childCount: 0))
-        }
-        return NetworkTable(network: .root, seed: seed).following(
-            edits,
-            subnets: [],
-            denial: compiler.denial(.root, policy.negativeTTL)
-        )
     }
 
     /// The endpoints that a name's records come from, in order of id.

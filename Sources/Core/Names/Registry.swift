@@ -131,7 +131,7 @@ package struct Registry: ~Copyable {
         self.seed = seed
         self.compiler = compiler
         tables = NameTables(zone: NetworkTable(network: .root, seed: seed))
-        tables.zone = zoneTable()
+        tables.zone = denying(tables.zone)
     }
 
     // MARK: Changes

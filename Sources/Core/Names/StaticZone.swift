@@ -14,6 +14,8 @@ package struct StaticZone: Sendable {
     /// Whether names that are in no file may get an answer from them: by a wildcard, a DNAME
     /// record or a denial.
     package private(set) var speaksForOthers = false
+    /// The names that have others below them, so that most networks need no search.
+    private var domains: Set<DomainName> = []
 
     /// One record of a file.
     package struct Entry: Hashable, Sendable {
@@ -45,16 +47,15 @@ package struct StaticZone: Sendable {
     ///
     /// If a name has several SOA records, perhaps from different files, the first one is used.
     package init(_ records: [Entry]) {
-        var sets: [DomainName: [RecordSet]] = [:]
         var tops: Set<DomainName> = []
+        names.reserveCapacity(records.count)
         for record in records {
             if record.type == .soa, !tops.insert(record.owner).inserted { continue }
-            sets[record.owner, default: []].append(
+            names[record.owner, default: NameRecords(sets: [])].add(
                 RecordSet(type: record.type, ttl: record.ttl, data: [record.data])
             )
         }
         apexes = tops.sorted()
-        names = sets.mapValues { NameRecords(sets: []).adding($0) }
         delegate(below: tops)
         addEmptyNonTerminals(below: tops)
     }
@@ -62,7 +63,9 @@ package struct StaticZone: Sendable {
     /// The records at or below a network's name, relative to it.
     package func part(under network: DomainName) -> [DomainName: NameRecords] {
         var part: [DomainName: NameRecords] = [:]
-        for (name, records) in names.sorted(by: { $0.key < $1.key }) {
+        guard domains.contains(network) else { return part }
+        // Unordered: the result is a dictionary.
+        for (name, records) in names {
             if let relative = name.relative(to: network), !relative.isRoot, records.isOwn {
                 part[relative] = records
             }
@@ -72,14 +75,13 @@ package struct StaticZone: Sendable {
 
     /// Names with records at or below a network's name, relative to it.
     func names(under network: DomainName) -> [DomainName] {
-        if names.isEmpty { return [] }
-        return part(under: network).keys.sorted()
+        part(under: network).keys.sorted()
     }
 
-    /// Names whose records differ in `other`, ascending.
-    func differences(to other: StaticZone) -> [DomainName] {
-        let all = Set(names.keys).union(other.names.keys)
-        return all.filter { names[$0] != other.names[$0] }.sorted()
+    /// Those of a network's names whose records differ in `other`, ascending.
+    func differences(to other: StaticZone, under network: DomainName) -> [DomainName] {
+        let (own, others) = (part(under: network), other.part(under: network))
+        return Set(own.keys).union(others.keys).filter { own[$0] != others[$0] }.sorted()
     }
 
     // MARK: Delegations
@@ -88,7 +90,7 @@ package struct StaticZone: Sendable {
     /// themselves and the addresses of their servers.
     private mutating func delegate(below tops: Set<DomainName>) {
         let cuts = names.filter { name, records in
-            !tops.contains(name) && records.sets.contains { $0.type == .ns }
+            records.sets.contains { $0.type == .ns } && !tops.contains(name)
                 && name.ancestors.contains { tops.contains($0) }
         }
         if cuts.isEmpty { return }
@@ -101,10 +103,15 @@ package struct StaticZone: Sendable {
                 delegations.append(Delegation(domain: domain, servers: addresses))
             }
         }
-        for name in names.keys.sorted() {
-            guard let cut = Self.cut(above: name, cuts, tops), let records = names[name] else {
-                continue
-            }
+        // Most names share their parents.
+        var isCut: [DomainName: Bool] = [:]
+        // Unordered: each name changes by itself.
+        for (name, records) in names {
+            let parent = name.parent ?? .root
+            if isCut[parent] == nil { isCut[parent] = Self.cut(above: parent, cuts, tops) != nil }
+            guard isCut[parent] == true || cuts[name] != nil,
+                let cut = Self.cut(above: name, cuts, tops)
+            else { continue }
             let kept = records.sets.filter { set in
                 switch set.type {
                 case .a, .aaaa: servers.contains(name)
@@ -153,16 +160,23 @@ package struct StaticZone: Sendable {
     /// only for the search, which stops at the closest encloser (RFC 4592 §3.3.1). No names are
     /// added above an apex.
     private mutating func addEmptyNonTerminals(below tops: Set<DomainName>) {
-        let wild = Set(names.keys.filter { $0.isWildcard }.compactMap { $0.parent })
-        let isMoved = names.values.contains { $0.sets.contains { $0.type == .dname } }
-        speaksForOthers = !tops.isEmpty || !wild.isEmpty || isMoved
-        if !speaksForOthers { return }
-        for (name, records) in names.sorted(by: { $0.key < $1.key }) {
+        var (wild, parents) = (Set<DomainName>(), Set<DomainName>())
+        var isMoved = false
+        // Unordered: the results are sets.
+        for (name, records) in names {
+            isMoved = isMoved || records.sets.contains { $0.type == .dname }
+            guard let parent = name.parent else { continue }
+            if name.isWildcard { wild.insert(parent) }
             // Names below a delegation are unknown here.
-            if records.standing == .delegated, !records.sets.contains(where: { $0.type == .ns }) {
-                continue
+            if records.standing != .delegated || records.sets.contains(where: { $0.type == .ns }) {
+                parents.insert(parent)
             }
-            let above = name.ancestors
+        }
+        speaksForOthers = !tops.isEmpty || !wild.isEmpty || isMoved
+        // Unordered: a name's standing depends only on those above it.
+        for parent in parents where !parent.isRoot {
+            let above = [parent] + parent.ancestors
+            domains.formUnion(above)
             let inZone = above.lastIndex { tops.contains($0) }.map { $0 + 1 } ?? 0
             let claimed = max(inZone, above.lastIndex { wild.contains($0) }.map { $0 + 1 } ?? 0)
             for (index, ancestor) in above.prefix(claimed).enumerated()
@@ -203,5 +217,5 @@ extension DomainName {
     }
 
     /// Whether the first label is `*` (RFC 4592 §2.1.1).
-    package var isWildcard: Bool { bytes.starts(with: [1, UInt8(ascii: "*")]) }
+    package var isWildcard: Bool { bytes.first == 1 && bytes[1] == UInt8(ascii: "*") }
 }

@@ -26,6 +26,7 @@ extension ControlState {
     /// `engineServers`: needed before the first query of a running task. `isMember`: of a swarm.
     static func start(
         _ configuration: Configuration,
+        zone: StaticZone = StaticZone(),
         inherited: [InheritedSocket],
         engineServers: [String] = [],
         isMember: Bool = false,
@@ -40,8 +41,7 @@ extension ControlState {
         let shares = DescriptorShares(limit: Host.descriptorsMax)
         var host = try ContainerHost(files: files, inherited: inherited, logger: logger)
         host.upstreams.engineServers = engineServers.compactMap { IPAddress($0) }
-        var configuration = configuration
-        let zone = try ZoneFiles.load(&configuration.dns, logger)
+
         let server = try NameServer(limits: limits(configuration, shares, seed: seed))
         var queryLog: QueryLogWriter?
         do {
@@ -145,9 +145,9 @@ extension ControlState {
     }
 
     /// Applies a new configuration without closing sockets that stay.
-    mutating func reload(_ fresh: Configuration) throws(StartupError) {
-        var fresh = fresh
-        let zone = try ZoneFiles.load(&fresh.dns, running: configuration.dns.faults, logger)
+    ///
+    /// `zone`: nil if its files are unchanged.
+    mutating func reload(_ fresh: Configuration, zone: CompiledZone?) throws(StartupError) {
         try applyFile(fresh)
         for key in fresh.keysAwaitingRestart(running: configuration) {
             logger.warning("this key takes effect at the next start", metadata: ["key": "\(key)"])
@@ -156,7 +156,7 @@ extension ControlState {
         watchHostUpstreams()
         // A file that cannot be read now leaves the upstreams as they were.
         publication.routes = routes(else: publication.routes.defaults)
-        follow(registry.replace(zone: zone, policy: NamePolicy(fresh.dns)))
+        follow(registry.replace(zone, policy: NamePolicy(fresh.dns)))
         keeper.handle(.openAll, at: Clock.now())
         runKeeper()
     }

@@ -55,7 +55,9 @@ package struct Daemon: Sendable {
         Host.raiseDescriptorLimit()
         HTTPClient.prepare()
         for warning in configuration.warnings { logger.warning("\(warning)") }
-        let configuration = self.configuration
+        var loaded = self.configuration
+        let zoneFiles = Watched(try ZoneFiles().loading(&loaded.dns, isReload: false, logger))
+        let configuration = loaded
         let engine = configuration.engine.socketPath(besides: sockets.paths)
         let servers =
             // The agent reports settings that cannot be read.
@@ -64,6 +66,7 @@ package struct Daemon: Sendable {
         let loop = try await ControlLoop.start {
             try ControlState.start(
                 configuration,
+                zone: zoneFiles.value.zone,
                 inherited: inherited,
                 engineServers: servers,
                 isMember: isMember,
@@ -102,6 +105,7 @@ package struct Daemon: Sendable {
             gossip: gossip,
             overlay: overlay,
             external: external,
+            zoneFiles: zoneFiles,
             reread: reread,
             logger: logger
         )

@@ -1,3 +1,4 @@
+import Names
 import Configuration
 import HTTPAPI
 import LinuxSystem
@@ -41,6 +42,7 @@ struct ReloadService {
     let gossip: GossipControl
     let overlay: Watched<Configuration.Overlay>
     let external: Watched<Configuration.External?>
+    let zoneFiles: Watched<ZoneFiles>
     let reread: @Sendable () throws -> Configuration
     let logger: Logger
 
@@ -54,17 +56,20 @@ struct ReloadService {
 
     private func reload() async {
         do {
-            let fresh = try reread()
+            let seed = try await loop.perform { $0.registry.seed }
+            // Large files take a while, which no command has to wait for.
+            let (fresh, files, zone) = try await onThread { try read(seed: seed) }
 
             let failure = try await loop.perform { state -> StartupError? in
                 do throws(StartupError) {
-                    try state.reload(fresh)
+                    try state.reload(fresh, zone: zone)
                     return nil
                 } catch {
                     return error
                 }
             }
             if let failure { throw failure }
+            zoneFiles.publish(files)
             await flush()
             await gossip.reload(fresh)
             if overlay.value != fresh.overlay { overlay.publish(fresh.overlay) }
@@ -77,6 +82,15 @@ struct ReloadService {
                 metadata: ["why": "\(error)"]
             )
         }
+    }
+
+    private func read(seed: UInt64) throws -> (Configuration, ZoneFiles, CompiledZone?) {
+        var fresh = try reread()
+        let files = try zoneFiles.value.loading(&fresh.dns, isReload: true, logger)
+        return (
+            fresh, files,
+            files.hasChanged ? CompiledZone(files.zone, seed: seed, compiler: .images) : nil
+        )
     }
 
     /// Flushes the cache even if the new configuration is invalid.

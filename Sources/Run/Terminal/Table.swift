@@ -21,7 +21,10 @@ package struct Table {
     /// The lines, without a newline after the last.
     package var text: String {
         let all = [header] + rows
-        let widths = header.indices.map { column in all.map { $0[column].count }.max() ?? 0 }
+        // The last column is not filled up.
+        let widths = header.indices.dropLast().map { column in
+            all.reduce(0) { max($0, $1[column].count) }
+        }
         return all.map { row in
             var line = ""
             for (column, cell) in row.enumerated() {
@@ -66,7 +69,7 @@ extension String {
 
     var trimmingSpacesAtEnd: String {
         var text = self
-        while text.hasSuffix(" ") { text.removeLast() }
+        while text.utf8.last == UInt8(ascii: " ") { text.unicodeScalars.removeLast() }
         return text
     }
 }

@@ -71,10 +71,15 @@ struct RecordData {
     /// of NSEC3, produce data that it refuses itself.
     private func isWhole(_ data: [UInt8]) -> Bool {
         guard let count = UInt16(exactly: data.count) else { return false }
-        let head = [type.code, 1, 0, 0, count].flatMap {
-            [UInt8($0 >> 8), UInt8(truncatingIfNeeded: $0)]
+        let wire = [UInt8](capacity: 11 + data.count) { out in
+            out.append(0)
+            for number in [type.code, 1, 0, 0, count] {
+                out.append(UInt8(number >> 8))
+                out.append(UInt8(truncatingIfNeeded: number))
+            }
+            for byte in data { out.append(byte) }
         }
-        guard let again = try? RecordHandle(wire: [0] + head + data) else { return false }
+        guard let again = try? RecordHandle(wire: wire) else { return false }
         // An empty base64 field at the end is missing when the data is parsed again.
         return again.data == data && again.fieldCount >= shape.fieldsMin
             && (type != .svcb && type != .https || hasOrderedKeys(data))
@@ -243,7 +248,7 @@ struct RecordShape {
 }
 
 extension ZoneWord {
-    fileprivate var isGenericMark: Bool { quoting == .none && bytes == Array("\\#".utf8) }
+    fileprivate var isGenericMark: Bool { quoting == .none && bytes.elementsEqual("\\#".utf8) }
 
     fileprivate var startsWithLetter: Bool {
         bytes.first.map { (97...122).contains($0.foldedLetter) } ?? false

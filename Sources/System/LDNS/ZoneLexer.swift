@@ -61,6 +61,7 @@ struct ZoneLexer {
 
     private mutating func word() throws(ZoneTextError) -> ZoneWord {
         var word = ZoneWord()
+        word.bytes.reserveCapacity(24)
         var quoted = false
         while at < bytes.count {
             let byte = bytes[at]
@@ -170,6 +171,7 @@ struct ZoneEntry {
 
     mutating func take(_ word: ZoneWord) {
         byteCount += word.bytes.count + 1
+        words.reserveCapacity(5)
         words.append(word)
     }
 }

@@ -21,6 +21,8 @@ struct ZoneReader {
     private var statedTTL: UInt32?
     private let defaultTTL: UInt32
     private var seen: Set<Content> = []
+    /// The types so far, by their words.
+    private var types: [String: RecordType] = [:]
     /// The first line of each owner with a CNAME, and of each owner with other records.
     private var aliasLines: [DomainName: Int] = [:]
     private var otherLines: [DomainName: Int] = [:]
@@ -82,7 +84,10 @@ struct ZoneReader {
     /// A warning for the first relative name that ends in the origin and would contain it twice.
     private func doubled(_ words: ArraySlice<ZoneWord>) -> ZoneTextFault? {
         guard let origin = scope.origin, origin.labelCount > 1 else { return nil }
-        for word in words where word.quoting == .none && !word.isAbsolute {
+        for word in words
+        where word.bytes.count >= origin.bytes.count - 1 && word.quoting == .none
+            && !word.isAbsolute
+        {
             if let name = try? DomainName(word.text), name.isAtOrBelow(origin) {
                 return .dotMissing(word.text, origin: origin)
             }
@@ -180,8 +185,8 @@ struct ZoneReader {
     ) throws(ZoneTextFault) -> UInt32? {
         var found: UInt32?
         var hasClass = false
-        while let word = words.first, let byte = word.bytes.first {
-            let text = word.text.uppercased()
+        while let word = words.first, let byte = word.bytes.first, types[word.text] == nil {
+            let text = byte.isDigit ? "" : word.text.uppercased()
             // Windows adds the time of the host's last update: `www [AGE:3616283] 1200 A
             // 10.0.0.4`.
             if text.hasPrefix("[AGE:"), text.hasSuffix("]") {
@@ -205,8 +210,11 @@ struct ZoneReader {
         return found
     }
 
-    private func takeType(_ words: inout ArraySlice<ZoneWord>) throws(ZoneTextFault) -> RecordType {
+    private mutating func takeType(
+        _ words: inout ArraySlice<ZoneWord>
+    ) throws(ZoneTextFault) -> RecordType {
         guard let word = words.popFirst() else { throw .typeMissing }
+        if let known = types[word.text] { return known }
         guard let type = RecordType(word.text) ?? Self.libraryType(word.text) else {
             throw .typeUnknown(word.text)
         }
@@ -214,6 +222,7 @@ struct ZoneReader {
         if type.code == 0 || type == .opt || (128...255).contains(type.code) {
             throw .typeMeta(type)
         }
+        types[word.text] = type
         return type
     }
 
@@ -226,14 +235,17 @@ struct ZoneReader {
         return code == 0 ? nil : UInt16(exactly: code).map { RecordType($0) }
     }
 
+    private static let besideAlias: [RecordType] = [
+        .sig, RecordType(25), RecordType(46), RecordType(47),
+    ]
+
     /// RFC 1034 §3.6.2, RFC 2181 §10.1; signatures and denials may exist beside a CNAME.
     private mutating func checkAlias(
         _ owner: DomainName,
         _ type: RecordType,
         line: Int
     ) throws(ZoneTextFault) {
-        let beside: [RecordType] = [.sig, RecordType(25), RecordType(46), RecordType(47)]
-        if beside.contains(type) { return }
+        if Self.besideAlias.contains(type) { return }
         let clash = type == .cname ? aliasLines[owner] ?? otherLines[owner] : aliasLines[owner]
         if let clash { throw .aliasClash(owner: owner, otherLine: clash) }
         if type == .cname {

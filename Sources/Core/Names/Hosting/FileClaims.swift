@@ -80,14 +80,17 @@ struct FileClaims: Sendable {
                 displaced.add(endpoint, because: reason)
             }
         }
-        var rivals = ids.sorted().compactMap { registry.endpoints[$0] }
+        let others = registry.endpoints.count - registry.endpointsOfFile.count
+        if others == 0 { return displaced }
+        var rivals = ids.subtracting(registry.endpointsOfFile).sorted().compactMap {
+            registry.endpoints[$0]
+        }
         for key in services.keys.sorted() {
             rivals += registry.sources(of: key.name, in: key.network)
         }
         for endpoint in rivals where endpoint.origin == .command && endpoint.gossip == nil {
             if let reason = clash(with: endpoint) { displaced.add(endpoint, because: reason) }
         }
-        let others = registry.endpoints.count - registry.endpointsOfFile.count
         if case let surplus = others + ids.count - Registry.endpointsMax, surplus > 0 {
             for endpoint in registry.endpoints().filter({ $0.origin == .command }).suffix(surplus) {
                 displaced.add(

@@ -106,16 +106,16 @@ package struct FilePlan: Sendable {
         _ displaced: DisplacedObjects,
         _ registry: borrowing Registry
     ) throws(Clash) -> (removed: [String], added: [Endpoint]) {
-        var wanted: [String: Endpoint] = [:]
-        var added: [Endpoint] = []
+        var named = Set<String>(minimumCapacity: endpoints.count)
+        var (added, changed) = ([Endpoint](), Set<String>())
         // Endpoints of a removed sandbox go with it, even if another sandbox gets its name.
         func isLost(_ endpoint: Endpoint?) -> Bool {
             guard case .sandbox(let name)? = endpoint?.tie else { return false }
             return sandboxes.removed.contains(name) || displaced.sandboxesByName[name] != nil
         }
         for (index, var endpoint) in endpoints.enumerated() {
-            let key = "endpoints[\(index)]"
-            if wanted[endpoint.id] != nil { throw Clash(key, endpoint.id, "named twice") }
+            var key: String { "endpoints[\(index)]" }
+            if !named.insert(endpoint.id).inserted { throw Clash(key, endpoint.id, "named twice") }
             let old = registry.endpoints[endpoint.id].flatMap { $0.origin == .file ? $0 : nil }
             if let old {
                 // The file does not define age and draining, so these stay.
@@ -126,7 +126,7 @@ package struct FilePlan: Sendable {
                 }
                 if case .timeToLive = old.tie { endpoint.tie = old.tie }
             }
-            wanted[endpoint.id] = endpoint
+            if old != nil, old != endpoint { changed.insert(endpoint.id) }
             if case .sandbox(let name) = endpoint.tie {
                 let isKept = registry.sandboxes[name] != nil && !isLost(endpoint)
                 guard isKept || sandboxes.added.contains(where: { $0.name == name }) else {
@@ -137,18 +137,17 @@ package struct FilePlan: Sendable {
             }
             if old != endpoint || isLost(old) { added.append(endpoint) }
         }
-        try checkServices(wanted)
-        let removed = registry.endpointsOfFile.sorted().filter { id in
-            let old = registry.endpoints[id]
-            return wanted[id] != old && !isLost(old)
+        try checkServices(endpoints)
+        let removed = registry.endpointsOfFile.subtracting(named).union(changed).sorted().filter {
+            !isLost(registry.endpoints[$0])
         }
         return (removed, added)
     }
 
     /// Checks that the file's endpoints of a service have the same VIPs.
-    private static func checkServices(_ wanted: [String: Endpoint]) throws(Clash) {
+    private static func checkServices(_ wanted: [Endpoint]) throws(Clash) {
         var modes: [Registry.ServiceKey: [IPAddress]] = [:]
-        for endpoint in wanted.values.sorted(by: { $0.id < $1.id }) {
+        for endpoint in wanted {
             guard let service = endpoint.service else { continue }
             let key = Registry.ServiceKey(network: endpoint.network, name: service.name)
             if let known = modes[key], known != service.virtualAddresses {

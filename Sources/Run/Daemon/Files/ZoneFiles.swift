@@ -7,68 +7,102 @@ import Logging
 import NameServer
 import Names
 
-/// Reads the master files of `dns.zoneFiles`.
-enum ZoneFiles {
+/// The master files of `dns.zoneFiles`, as they were last read.
+struct ZoneFiles: Sendable {
+    /// One file with those that it includes.
+    private struct File: Sendable {
+        let setting: Configuration.ZoneFile
+        /// By path. Times and sizes of files would miss some changes.
+        var texts: [String: [UInt8]] = [:]
+        var records: [StaticZone.Entry] = []
+        var doubts: [String] = []
+        var faults: [String] = []
+
+        var isUnchanged: Bool { texts.allSatisfy { (try? bytes($0.key)) == $0.value } }
+    }
+
     /// Seconds, for records without a TTL in a file without a default.
     private static let defaultTTL: UInt32 = 3600
 
     private static let warningsMax = 20
 
+    private var files: [File] = []
+    /// Whether the records may differ from those of the earlier reading.
+    private(set) var hasChanged = false
+
+    /// Valid lines that look like mistakes.
+    var doubts: [String] { Array(files.flatMap(\.doubts).prefix(Self.warningsMax)) }
+    /// What has no effect.
+    var faults: [String] { files.flatMap(\.faults) }
     /// The records of all files.
+    var zone: StaticZone { StaticZone(files.flatMap(\.records)) }
+
+    init() {}
+
+    /// Parses only the files that differ from those of `earlier`.
     ///
-    /// `warnings` gets valid lines that look like mistakes, up to `warningsMax`. `faults` gets
-    /// what has no effect. Throws: `StartupError` for the first error, with its file and line.
-    static func read(
-        _ files: [Configuration.ZoneFile],
-        warnings: inout [String],
-        faults: inout [String]
-    ) throws(StartupError) -> StaticZone {
-        var doubts: [String] = []
-        defer { warnings += doubts }
-        var records: [StaticZone.Entry] = []
-        for file in files {
-            let text: [UInt8]
-            do throws(SystemError) {
-                text = try bytes(file.path)
-            } catch {
-                throw StartupError(
-                    error.isTooLarge
-                        ? "dns.zoneFiles: \(file.path) has more than \(ZoneText.fileBytesMax >> 20) MiB; serve so large a zone with another server, and name that in dns.domains"
-                        : "dns.zoneFiles: \(error); specify readable files",
-                    isConfiguration: true
-                )
-            }
-            do throws(ZoneTextError) {
-                let parsed = try ZoneText.records(
-                    in: text,
-                    origin: file.zone,
-                    zone: file.zone,
-                    defaultTTL: defaultTTL,
-                    file: file.path,
-                    readFile: bytes
-                ) { doubt in
-                    if doubts.count < warningsMax { doubts.append("dns.zoneFiles: \(doubt)") }
-                }
-                // An empty file is probably a failed export and would remove all names of the
-                // zone.
-                if let zone = file.zone, parsed.isEmpty {
-                    throw ZoneTextError(file: file.path, line: 1, reason: .empty(zone: zone))
-                }
-                if text.allSatisfy({ $0 <= 0x20 }) { faults.append(emptiness(of: file)) }
-                faults += parsed.lazy.compactMap { spelling(of: $0, in: file) }.prefix(warningsMax)
-                records += parsed.map { record in
-                    StaticZone.Entry(
-                        owner: record.owner,
-                        type: record.type,
-                        ttl: record.ttl,
-                        data: data(record)
-                    )
-                }
-            } catch {
-                throw StartupError("dns.zoneFiles: \(error)", isConfiguration: true)
+    /// Throws: `StartupError` for the first error, with its file and line.
+    init(
+        _ settings: [Configuration.ZoneFile],
+        after earlier: ZoneFiles = ZoneFiles()
+    ) throws(StartupError) {
+        hasChanged = settings != earlier.files.map(\.setting)
+        for setting in settings {
+            if let known = earlier.files.first(where: { $0.setting == setting }), known.isUnchanged
+            {
+                files.append(known)
+            } else {
+                files.append(try Self.read(setting))
+                hasChanged = true
             }
         }
-        return StaticZone(records)
+    }
+
+    private static func read(_ setting: Configuration.ZoneFile) throws(StartupError) -> File {
+        var (texts, doubts) = ([String: [UInt8]](), [String]())
+        func keep(_ path: String) throws(SystemError) -> [UInt8] {
+            if let known = texts[path] { return known }
+            let text = try bytes(path)
+            texts[path] = text
+            return text
+        }
+        let text: [UInt8]
+        do throws(SystemError) {
+            text = try keep(setting.path)
+        } catch {
+            throw StartupError(
+                error.isTooLarge
+                    ? "dns.zoneFiles: \(setting.path) has more than \(ZoneText.fileBytesMax >> 20) MiB; serve so large a zone with another server, and name that in dns.domains"
+                    : "dns.zoneFiles: \(error); specify readable files",
+                isConfiguration: true
+            )
+        }
+        do throws(ZoneTextError) {
+            let parsed = try ZoneText.records(
+                in: text,
+                origin: setting.zone,
+                zone: setting.zone,
+                defaultTTL: defaultTTL,
+                file: setting.path,
+                readFile: keep
+            ) { doubt in
+                if doubts.count < warningsMax { doubts.append("dns.zoneFiles: \(doubt)") }
+            }
+            // An empty file is probably a failed export and would remove all names of the
+            // zone.
+            if let zone = setting.zone, parsed.isEmpty {
+                throw ZoneTextError(file: setting.path, line: 1, reason: .empty(zone: zone))
+            }
+            var file = File(setting: setting, texts: texts, doubts: doubts)
+            if text.allSatisfy({ $0 <= 0x20 }) { file.faults.append(emptiness(of: setting)) }
+            file.faults += parsed.compactMap { spelling(of: $0, in: setting) }.prefix(warningsMax)
+            file.records = parsed.map {
+                StaticZone.Entry(owner: $0.owner, type: $0.type, ttl: $0.ttl, data: data($0))
+            }
+            return file
+        } catch {
+            throw StartupError("dns.zoneFiles: \(error)", isConfiguration: true)
+        }
     }
 
     /// The fault of a file without any text, which a failed export leaves behind.
@@ -90,23 +124,22 @@ enum ZoneFiles {
             "dns.zoneFiles: \(file.path):\(record.line): no client asks for \(text.printable()); write \(Punycode.encode(name: text).printable())."
     }
 
-    /// Reads the zone for a start or a reload, and adds its faults to `dns`.
+    /// Reads the files again for a start or a reload, and adds their faults to `dns`.
     ///
-    /// `running`: the faults so far, at a reload; a file that has become empty then removes no names.
-    static func load(
+    /// `isReload`: a file that has become empty then removes no names.
+    func loading(
         _ dns: inout Configuration.DNS,
-        running: [String]? = nil,
+        isReload: Bool,
         _ logger: Logger
-    ) throws(StartupError) -> StaticZone {
-        var warnings: [String] = []
-        defer { for warning in warnings { logger.warning("\(warning)") } }
-        let zone = try read(dns.zoneFiles, warnings: &warnings, faults: &dns.faults)
-        for fault in dns.zoneFiles.map(emptiness)
-        where dns.faults.contains(fault) && running?.contains(fault) == false {
+    ) throws(StartupError) -> ZoneFiles {
+        let new = try ZoneFiles(dns.zoneFiles, after: self)
+        for fault in dns.zoneFiles.map(Self.emptiness)
+        where isReload && new.faults.contains(fault) && !faults.contains(fault) {
             throw StartupError(fault, isConfiguration: true)
         }
-        warnings += dns.faults
-        return zone
+        dns.faults += new.faults
+        for warning in new.doubts + dns.faults { logger.warning("\(warning)") }
+        return new
     }
 
     private static func bytes(_ path: String) throws(SystemError) -> [UInt8] {
@@ -132,15 +165,14 @@ extension Configuration {
     ///
     /// `listsFaults`: accepts entries without effect, as a start does. Returns warnings about likely mistakes. Throws: `StartupError` for the first fault.
     package func check(listsFaults: Bool = false) throws -> [String] {
-        var (warnings, faults) = (warnings, dns.faults)
-        _ = try ZoneFiles.read(dns.zoneFiles, warnings: &warnings, faults: &faults)
-        if !listsFaults, let fault = faults.first {
+        let files = try ZoneFiles(dns.zoneFiles)
+        if !listsFaults, let fault = (dns.faults + files.faults).first {
             throw StartupError(fault, isConfiguration: true)
         }
         _ = try FilePlan(
             self,
             registry: Registry(policy: NamePolicy(), seed: 0, compiler: .images)
         )
-        return warnings
+        return warnings + files.doubts
     }
 }
