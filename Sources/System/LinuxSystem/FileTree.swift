@@ -29,24 +29,30 @@ package struct FileTree: Sendable {
 
     /// Whether the directory is missing or has no entry.
     package var isEmpty: Bool {
-        do { return try Self.names(in: root + [0], limit: 1).isEmpty } catch {
+        do {
+            let entry = Entry(directory: AT_FDCWD, name: root + [0], path: root + [0])
+            return try entry.names(in: try entry.open(O_DIRECTORY), limit: 1).isEmpty
+        } catch {
             return error.code == ENOENT
         }
     }
 
     /// Measures the tree, without reading contents.
-    package func measure() throws(SystemError) -> Size {
+    ///
+    /// `isExact`: whether holes and attributes count, which the fingerprint does not need.
+    package func measure(isExact: Bool = true) throws(SystemError) -> Size {
         var (size, hasher) = (Size(), Hasher())
-        try walk { (path: [CChar], status: stat, first: [CChar]?) in
-            for part: Int in [
-                Int(truncatingIfNeeded: status.st_ino), status.st_size, status.st_ctim.tv_sec,
-                status.st_ctim.tv_nsec,
-            ] { hasher.combine(part) }
+        try walk { (entry: Entry, status: stat, first: [CChar]?) in
+            hasher.combine(status.st_ino)
+            hasher.combine(status.st_size)
+            hasher.combine(status.st_ctim.tv_sec)
+            hasher.combine(status.st_ctim.tv_nsec)
+            guard isExact else { return true }
             let hasData = first == nil && status.st_mode & S_IFMT != S_IFDIR
             var (bytes, extents): (Int, Int) = (hasData ? status.st_size : 0, 0)
             // Only then does `tar` look for holes. A running task may have removed the file.
             if status.st_mode & S_IFMT == S_IFREG, status.st_blocks < bytes / 512,
-                let file = try? Self.open(path)
+                let file = try? entry.open()
             {
                 var offset = 0
                 bytes = 0
@@ -56,11 +62,11 @@ package struct FileTree: Sendable {
                     )
                 }
             }
-            let attributes = ((try? Self.attributes(of: path)) ?? []).reduce(0) {
+            let attributes = ((try? Self.attributes(of: entry.path)) ?? []).reduce(0) {
                 $0 + 3 * $1.count + 32
             }
             size.bytes &+= UInt64(bytes)
-            let names: Int = 2 * path.count + (first?.count ?? 0)
+            let names: Int = 2 * entry.path.count + (first?.count ?? 0)
             let headers: Int = 3_072 + names + attributes + 64 * extents
             size.archiveBytes &+= UInt64(bytes) &+ UInt64(headers)
             return true
@@ -74,54 +80,72 @@ package struct FileTree: Sendable {
     /// Equal trees give equal parts. `take` returns whether to go on.
     package func describe(to take: (Span<UInt8>) -> Bool) throws(SystemError) {
         var buffer = [UInt8](repeating: 0, count: Self.partBytes)
-        try walk { path, status, first throws(SystemError) in
+        try walk { entry, status, first throws(SystemError) in
             let kind = status.st_mode & S_IFMT
             let device = kind == S_IFCHR || kind == S_IFBLK ? status.st_rdev : 0
-            let names = (path.dropFirst(root.count) + (first ?? []).dropFirst(root.count)).map {
-                UInt8(truncatingIfNeeded: $0)
+            var head = relative(entry.path) + relative(first ?? [])
+            head +=
+                "\(status.st_mode) \(status.st_uid) \(status.st_gid) \(device) \(status.st_mtim.tv_sec) \(status.st_mtim.tv_nsec) \(kind == S_IFREG ? status.st_size : 0)"
+                .utf8
+            guard take(head.span) else { return false }
+            if kind == S_IFREG, first == nil {
+                let file = try entry.open()
+                return try Self.attributes(of: entry.path, opened: file.raw).allSatisfy {
+                    take($0.span)
+                }
+                    ? try Self.describe(
+                        file,
+                        at: entry.path,
+                        size: status.st_size,
+                        &buffer,
+                        to: take
+                    ) : false
             }
-            let facts =
-                "\(status.st_mode) \(status.st_uid) \(status.st_gid) \(device) \(status.st_mtim.tv_sec) \(status.st_mtim.tv_nsec)"
-            let head = names + facts.utf8 + " \(kind == S_IFREG ? status.st_size : 0)".utf8
-            for part in [head] + (try Self.attributes(of: path)) {
-                guard take(part.span) else { return false }
+            guard try Self.attributes(of: entry.path).allSatisfy({ take($0.span) }) else {
+                return false
             }
-            if kind == S_IFLNK {
-                let count = unsafe readlink(path, &buffer, Self.partBytes)
-                if count < 0 { throw Self.error("readlink", path) }
-                return take(buffer.span.extracting(0..<count))
-            }
-            guard kind == S_IFREG, first == nil else { return true }
-            return try Self.describe(contentsOf: path, size: status.st_size, &buffer, to: take)
+            if kind != S_IFLNK { return true }
+            let count = try entry.readLink(into: &buffer)
+            return take(buffer.span.extracting(0..<count))
         }
     }
 
     /// Like `describe`, with only the names, kinds and contents, which any program's copy keeps.
     package func describeContents(to take: (Span<UInt8>) -> Bool) throws(SystemError) {
         var buffer = [UInt8](repeating: 0, count: Self.partBytes)
-        try walk { path, status, _ throws(SystemError) in
+        try walk { entry, status, _ throws(SystemError) in
             let kind = status.st_mode & S_IFMT
             let size = kind == S_IFREG ? status.st_size : 0
-            let count = kind == S_IFLNK ? unsafe readlink(path, &buffer, Self.partBytes) : 0
-            if count < 0 { throw Self.error("readlink", path) }
-            var head = path.dropFirst(root.count).map { UInt8(truncatingIfNeeded: $0) }
+            let count = kind == S_IFLNK ? try entry.readLink(into: &buffer) : 0
+            var head = relative(entry.path)
             head += "\(kind) \(size) ".utf8
             head += buffer.prefix(count)
             guard take(head.span) else { return false }
             if size == 0 { return true }
-            return try Self.describe(contentsOf: path, size: size, &buffer, to: take)
+            return try Self.describe(
+                try entry.open(),
+                at: entry.path,
+                size: size,
+                &buffer,
+                to: take
+            )
         }
+    }
+
+    private func relative(_ path: [CChar]) -> [UInt8] {
+        path.dropFirst(root.count).map { UInt8(truncatingIfNeeded: $0) }
     }
 
     /// File systems differ in where they put holes, so blocks of zeros are left out like holes.
     private static func describe(
-        contentsOf path: [CChar],
+        _ file: borrowing Descriptor,
+        at path: [CChar],
         size: Int,
         _ buffer: inout [UInt8],
         to take: (Span<UInt8>) -> Bool
     ) throws(SystemError) -> Bool {
-        let file = try open(path)
-        var (offset, end) = (0, 0)
+        // One part is read at once, whatever holes it has.
+        var (offset, end) = (0, size <= partBytes ? size : 0)
         while offset < size {
             if offset >= end {
                 guard let extent = try extent(of: file.raw, from: offset) else { break }
@@ -140,12 +164,6 @@ package struct FileTree: Sendable {
         return true
     }
 
-    private static func open(_ path: [CChar]) throws(SystemError) -> Descriptor {
-        let raw = unsafe Glibc.open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)
-        if raw < 0 { throw error("open", path) }
-        return Descriptor(owning: raw)
-    }
-
     /// The next part of a file that is no hole; nil if there is none.
     private static func extent(of file: Int32, from offset: Int) throws(SystemError) -> Range<Int>?
     {
@@ -158,8 +176,16 @@ package struct FileTree: Sendable {
     }
 
     /// Each extended attribute as its name, a NUL and its value; ACLs are among them.
-    private static func attributes(of path: [CChar]) throws(SystemError) -> [[UInt8]] {
-        let size = unsafe llistxattr(path, nil, 0)
+    ///
+    /// `opened`: the file's descriptor, which saves the search for the many files without any.
+    private static func attributes(
+        of path: [CChar],
+        opened: Int32? = nil
+    ) throws(SystemError) -> [[UInt8]] {
+        let size =
+            if let opened { flistxattr(opened, nil, 0) } else {
+                unsafe llistxattr(path, nil, 0)
+            }
         if size == 0 || size < 0 && errno == EOPNOTSUPP { return [] }
         var list = [CChar](repeating: 0, count: max(size, 1))
         let count = unsafe llistxattr(path, &list, list.count)
@@ -195,47 +221,98 @@ package struct FileTree: Sendable {
         try DurableFile.syncDirectory(place + "/..")
     }
 
-    /// `visit` gets a path with its NUL, and for a further hard link the path of the first one.
-    private func walk(
-        _ visit: ([CChar], stat, [CChar]?) throws(SystemError) -> Bool
-    ) throws(SystemError) {
-        var (waiting, linked) = ([root + [0]], [ino_t: [CChar]]())
-        while let path = waiting.popLast() {
-            var status = stat()
-            if unsafe lstat(path, &status) != 0 {
-                // The size is read while a task still runs.
-                if errno == ENOENT, path.count > root.count + 1 { continue }
-                throw Self.error("stat", path)
-            }
-            let (kind, first) = (
-                status.st_mode & S_IFMT, status.st_nlink > 1 ? linked[status.st_ino] : nil
-            )
-            if kind == S_IFSOCK { continue }
-            if kind == S_IFREG, status.st_nlink > 1, first == nil { linked[status.st_ino] = path }
-            guard try visit(path, status, first) else { return }
-            if kind == S_IFDIR {
-                waiting += try Self.names(in: path).map {
-                    Array(path.dropLast()) + [47] + $0.map { CChar(truncatingIfNeeded: $0) } + [0]
-                }
-            }
-        }
+    private typealias Visit = (Entry, stat, _ first: [CChar]?) throws(SystemError) -> Bool
+
+    /// For a further hard link, `visit` gets the path of the first one.
+    private func walk(_ visit: Visit) throws(SystemError) {
+        var linked: [ino_t: [CChar]] = [:]
+        _ = try walk(Entry(directory: AT_FDCWD, name: root + [0], path: root + [0]), &linked, visit)
     }
 
-    private static func names(in path: [CChar], limit: Int = .max) throws(SystemError) -> [[UInt8]]
-    {
-        guard let directory = unsafe opendir(path) else { throw error("opendir", path) }
-        defer { unsafe closedir(directory) }
-        var names: [[UInt8]] = []
-        while names.count < limit {
-            errno = 0
-            guard let entry = unsafe readdir(directory) else { break }
-            let name = unsafe withUnsafeBytes(of: &entry.pointee.d_name) {
-                unsafe Array($0.prefix { $0 != 0 })
-            }
-            if name != [46], name != [46, 46] { names.append(name) }
+    private func walk(
+        _ entry: Entry,
+        _ linked: inout [ino_t: [CChar]],
+        _ visit: Visit
+    ) throws(SystemError) -> Bool {
+        // This also limits the depth.
+        if entry.path.count > PATH_MAX {
+            errno = ENAMETOOLONG
+            throw Self.error("stat", entry.path)
         }
-        if errno != 0 { throw error("readdir", path) }
-        return names.sorted { $0.lexicographicallyPrecedes($1) }
+        var status = stat()
+        if unsafe fstatat(entry.directory, entry.name, &status, AT_SYMLINK_NOFOLLOW) != 0 {
+            // The size is read while a task still runs.
+            if errno == ENOENT, entry.directory != AT_FDCWD { return true }
+            throw Self.error("stat", entry.path)
+        }
+        let (kind, first) = (
+            status.st_mode & S_IFMT, status.st_nlink > 1 ? linked[status.st_ino] : nil
+        )
+        if kind == S_IFSOCK { return true }
+        if kind == S_IFREG, status.st_nlink > 1, first == nil { linked[status.st_ino] = entry.path }
+        guard try visit(entry, status, first) else { return false }
+        if kind != S_IFDIR { return true }
+        let directory = try entry.open(O_DIRECTORY)
+        for name in try entry.names(in: directory).reversed() {
+            guard try walk(entry.child(name, in: directory.raw), &linked, visit) else {
+                return false
+            }
+        }
+        return true
+    }
+
+    /// A name in an open directory, so that the kernel does not search its whole path for each call.
+    private struct Entry {
+        let directory: Int32
+        /// Both end with a NUL.
+        let name, path: [CChar]
+
+        func child(_ name: [CChar], in directory: Int32) -> Entry {
+            var whole = path
+            whole[whole.count - 1] = 47
+            return Entry(directory: directory, name: name, path: whole + name)
+        }
+
+        func open(_ flags: Int32 = 0) throws(SystemError) -> Descriptor {
+            let raw = unsafe openat(
+                directory,
+                name,
+                flags | O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC
+            )
+            if raw < 0 { throw error("open", path) }
+            return Descriptor(owning: raw)
+        }
+
+        func readLink(into buffer: inout [UInt8]) throws(SystemError) -> Int {
+            let count = unsafe readlinkat(directory, name, &buffer, buffer.count)
+            if count < 0 { throw error("readlink", path) }
+            return count
+        }
+
+        /// In the order of their bytes.
+        func names(
+            in opened: borrowing Descriptor,
+            limit: Int = .max
+        ) throws(SystemError) -> [[CChar]] {
+            let copy = fcntl(opened.raw, F_DUPFD_CLOEXEC, 0)
+            guard copy >= 0, let stream = unsafe fdopendir(copy) else {
+                throw error("opendir", path)
+            }
+            defer { unsafe closedir(stream) }
+            var names: [[CChar]] = []
+            while names.count < limit {
+                errno = 0
+                guard let entry = unsafe readdir(stream) else { break }
+                let name = unsafe withUnsafeBytes(of: &entry.pointee.d_name) { bytes in
+                    let text = unsafe bytes.assumingMemoryBound(to: CChar.self)
+                    return unsafe Array(text[...(text.firstIndex(of: 0) ?? 0)])
+                }
+                if name != [46, 0], name != [46, 46, 0] { names.append(name) }
+            }
+            if errno != 0 { throw error("readdir", path) }
+            names.sort { unsafe strcmp($0, $1) < 0 }
+            return names
+        }
     }
 
     private static func error(_ call: String, _ path: [CChar]) -> SystemError {

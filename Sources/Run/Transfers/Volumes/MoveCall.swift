@@ -29,7 +29,7 @@ struct MoveCall {
     }
 
     private mutating func answer(_ request: MoveEnd.Request) async throws {
-        let measures = end.measures(for: request)
+        let measures = end.measures(for: request) ? request : nil
         let locked = request == .install ? end.names : []
         try volumes.lock(locked)
         var reply: MoveEnd.Reply
@@ -42,7 +42,8 @@ struct MoveCall {
         try await call.writeMessage(reply)
     }
 
-    private func facts(measures: Bool) async throws -> MoveEnd.Facts {
+    /// `measures`: the request for which the volumes are measured.
+    private func facts(measures: MoveEnd.Request?) async throws -> MoveEnd.Facts {
         var facts = MoveEnd.Facts()
         let root =
             try await engine.get("/info")["DockerRootDir"]?.stringValue?.split(separator: "/").last
@@ -59,8 +60,10 @@ struct MoveCall {
             (volume.labels, volume.isPlain, volume.users) = (
                 local.labels, local.isPlain, try await engine.users(ofVolume: name)
             )
-            if measures, local.isPlain {
-                let size = try await onThread { try FileTree(local.path).measure() }
+            if let measures, local.isPlain {
+                let size = try await onThread {
+                    try FileTree(local.path).measure(isExact: measures != .confirm)
+                }
                 (volume.bytes, volume.fingerprint) = (size.archiveBytes, size.fingerprint)
             }
             facts.volumes[name] = volume
@@ -101,10 +104,11 @@ struct MoveCall {
     }
 
     private func send(_ volume: LocalVolume) async throws -> [UInt8] {
+        // The fingerprint at `confirm` shows a change during the copy.
+        async let digest = LocalVolume.digest(of: volume.path, for: end.order)
         try await volume.pack(to: call.write)
         try await call.finishReply()
-        // Afterwards, so that it also shows a change during the copy.
-        return try await LocalVolume.digest(of: volume.path, for: end.order)
+        return try await digest
     }
 
     private mutating func receive(_ volume: LocalVolume, _ reply: inout MoveEnd.Reply) async throws

@@ -97,7 +97,7 @@ package struct MoveEnd: Sendable {
         case discard(String)
         /// Fail unless its disk has this much room.
         case reserve(String, bytes: UInt64)
-        /// Send its archive, and then compute its checksum.
+        /// Send its archive, and compute its checksum.
         case pack(String)
         /// Write an archive beside the volume's contents, and compute the checksum of the result.
         case unpack(String)
