@@ -21,7 +21,7 @@ struct PeerProbes: Sendable {
     static let milliseconds: UInt64 = 1_300
     /// Time for a distant node, whose order may be late too; only a fault uses all of it.
     private static let patientMilliseconds: UInt64 = 3_000
-    private static let pause = Duration.milliseconds(100)
+    private static let pause = Duration.milliseconds(10)
 
     let tables: OverlayTables
     private let monitor: PathMonitor?
@@ -65,7 +65,8 @@ struct PeerProbes: Sendable {
     func run(_ order: NodeExaminer.Order) async -> [Int: PeerResult] {
         if order.peers.isEmpty { return [:] }
         let end = ContinuousClock.now + .milliseconds(Self.patientMilliseconds)
-        async let marks: Void = sendMarks(order)
+        // Nothing answers them, so they go on after the round, for nodes that still listen.
+        Task { await sendMarks(order) }
         async let paths = testPaths(to: order.peers)
         var results = await connect(order)
         for (peer, path, found) in await paths {
@@ -75,7 +76,6 @@ struct PeerProbes: Sendable {
                 results[peer]?.vxlan = found
             }
         }
-        await marks
         for (key, port, sockets) in listeners {
             guard !sockets.isEmpty,
                 order.own.map({ address(of: $0, port) != nil }) ?? true
