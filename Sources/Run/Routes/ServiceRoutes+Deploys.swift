@@ -9,11 +9,16 @@ import Transfers
 /// What `waggle deploy` asks of a manager beyond Docker's API.
 extension ServiceRoutes {
     /// The progress of each service of a stack.
-    package func rollouts(ofStack stack: String) async throws -> JSONValue {
+    package func rollouts(ofStack stack: String, isStartEnough: Bool) async throws -> JSONValue {
         let (state, node) = (try await state(isWriting: false), await swarm.node())
         guard node.hasLeader, let time = swarm.manager?.time else { throw DockerFault.noLeader }
         return .array(
-            state.rollouts(ofStack: stack, on: node.id ?? .none, at: time).map { service, rollout in
+            state.rollouts(
+                ofStack: stack,
+                on: node.id ?? .none,
+                isStartEnough: isStartEnough,
+                at: time
+            ).map { service, rollout in
                 [
                     "name": .string(service.name),
                     "phase": .string(rollout.phase.rawValue),

@@ -40,8 +40,7 @@ extension ClusterState {
         }
         if isKnown { return nil }
         var last = start
-        for (_, other) in services
-        where annotations.stack != "" && other.value.spec.annotations.stack == annotations.stack {
+        for other in annotations.stack == "" ? [] : members(ofStack: annotations.stack) {
             last = max(last, other.value.meta.updatedAt)
         }
         return start.endOfDeploy(after: last)
@@ -63,13 +62,19 @@ extension Scheduler {
     /// Keeps a service's first tasks pending while it waits for others; `ServicePlan` holds the later ones.
     mutating func hold(_ id: ServiceID, _ turn: inout Turn) {
         let missing = missingNode(&turn)
-        guard let service = turn.state.find(id)?.value, let number = services.place(of: id),
-            case let writer = turn.state.removedWriter(ofDataOf: service),
+        guard let number = services.place(of: id), missing != nil || !services[number].isNeverHeld,
+            let service = turn.state.find(id)?.value
+        else { return }
+        let writer = turn.state.removedWriter(ofDataOf: service)
+        guard
             service.spec.annotations.labels[ServiceLabel.after] != nil || missing != nil
                 || writer != nil
                 || services[number].groups.first?.tasks.first?.task.value.reason?.code
                     == .updateWaits
-        else { return }
+        else {
+            services[number].isNeverHeld = !service.template.value.hasMounts
+            return
+        }
         // What it waits for is no change of a node, which would end its rest.
         services[number].rest = nil
         let order =

@@ -127,9 +127,7 @@ struct Dependencies {
             }) ? time.advanced(by: 1) : .zero
         }
         guard own.isProject else { return .zero }
-        let stack = state.services.map(\.value.value).filter {
-            $0.spec.annotations.stack == own.stack
-        }
+        let stack = state.members(ofStack: own.stack).map(\.value)
         let removed = stack.filter(\.isPendingDelete)
         let lastRemoval = removed.map(\.meta.updatedAt).max() ?? .zero
         // A removed job is forgotten at once, and may have linked two services. So those that start first stop last.

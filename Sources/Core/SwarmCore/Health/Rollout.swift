@@ -34,17 +34,21 @@ extension ClusterState {
     /// The services of a stack by name, at the swarm's time.
     ///
     /// `node`: where the deploy runs. A service fails if a port of it cannot open there, as under Compose.
+    /// `isStartEnough`: whether a task without a health check counts at once.
     package func rollouts(
         ofStack stack: String,
         on node: NodeID = .none,
+        isStartEnough: Bool = false,
         at time: Timestamp
     ) -> [(service: Service, rollout: Rollout)] {
         var shortfalls = Shortfalls(state: self, time: time)
         let health = SwarmHealth(self, hasLeader: true)
         let closedPorts = (health.byNode[node] ?? []).filter { $0.problem.kind == .port }
-        let own = allServices.filter { $0.spec.annotations.stack == stack && !$0.isPendingDelete }
+        let own = members(ofStack: stack).filter { !$0.value.isPendingDelete }.map(\.value)
         return own.sorted { $0.name < $1.name }.map { service in
-            var rollout = Rollout(ServiceStatus(service, in: self), &shortfalls)
+            var status = ServiceStatus(service, in: self)
+            status.isStartEnough = isStartEnough
+            var rollout = Rollout(status, &shortfalls)
             rollout.problems = health.byService[service.name] ?? []
             if rollout.phase == .running,
                 let closed = closedPorts.first(where: { $0.services.contains(service.name) })

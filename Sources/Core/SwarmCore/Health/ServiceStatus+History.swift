@@ -1,6 +1,6 @@
 /// What a slot's earlier tasks say about its present one.
 extension ServiceStatus {
-    /// How long a task has to run before a deploy counts it, as for `docker service create`.
+    /// How long a task without a health check has to run before a deploy counts it, as for `docker service create`.
     private static let steady = Duration.seconds(5)
 
     /// Since when the slot has had no task that ran for long; the history may have lost the beginning.
@@ -42,9 +42,12 @@ extension ServiceStatus {
     }
 
     /// Whether a task runs, but not yet clearly longer than one that has failed before it.
+    ///
+    /// A first one has proved itself by its health check.
     func isProvingItself(_ slot: Slot, at time: Timestamp) -> Bool {
         guard slot.status == .healthy else { return false }
         let task = slot.task.value
+        if task.restarts == 0, isStartEnough || task.hasPassedCheck { return false }
         let before =
             task.restarts > 0
             ? slot.place.tasks.dropLast().last.map(rule.time(running:)) ?? .zero : .zero

@@ -52,6 +52,8 @@ package struct ServiceStatus: Sendable {
     let state: ClusterState
     let rule: RestartRule
     let placement: PlacementCheck
+    /// Whether a rollout counts a task from its start, as `waggle project start` does.
+    var isStartEnough = false
 
     /// Reads a service's tasks.
     package init(_ service: Service, in state: ClusterState) {

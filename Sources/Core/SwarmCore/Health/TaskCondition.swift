@@ -51,6 +51,14 @@ extension SwarmTask {
 
     /// The message of a task whose program has started, also after it has failed.
     static let started = "started"
+    /// The message of a running task in its place, if only its image has the health check.
+    static let startedHealthy = "started and healthy"
+
+    /// Whether a health check has decided that this running task runs.
+    var hasPassedCheck: Bool {
+        template.value.spec.container?.hasHealthCheck == true
+            || status.message == Self.startedHealthy
+    }
 
     /// Whether it has ended with an error before its program ran.
     var hasFailedToStart: Bool {

@@ -22,6 +22,8 @@ package struct ManagerImage: Hashable, Sendable {
     package var registryDigest: String?
     /// The builds of the image with the digest that a project's service names.
     package var pulledBuilds: [ImageBuild] = []
+    /// The names that the engine has for it.
+    package var tags: [String] = []
 
     /// Takes what the engine has said.
     package init(_ origin: Origin, _ builds: [ImageBuild] = [], created: Timestamp = .zero) {

@@ -46,7 +46,11 @@ package struct ImageBuild: Hashable, Comparable, Sendable, CustomStringConvertib
     package static let tagPrefix = "waggle.invalid/"
 
     /// Orders builds by their digests.
-    package static func < (left: Self, right: Self) -> Bool { left.description < right.description }
+    package static func < (left: Self, right: Self) -> Bool {
+        (left.digest, left.architecture, left.lastLayer) < (
+            right.digest, right.architecture, right.lastLayer
+        )
+    }
 }
 
 /// In calls between nodes, a build is the text of its label.

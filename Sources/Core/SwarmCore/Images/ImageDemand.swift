@@ -22,8 +22,10 @@ struct ImageDemand: Sendable {
     private(set) var state = ClusterState()
     /// Whether each node is known to be up or down.
     private(set) var isSettled = false
-    /// The specs that name each build, with their services' current ones.
-    private var owners: [ImageBuild: [(ServiceSpec, ServiceSpec)]] = [:]
+    /// The services whose specs name each build.
+    private var owners: [ImageBuild: [(service: Shared<Service>, isPrevious: Bool)]] = [:]
+    /// The builds by the values of their labels, which many specs share.
+    private var parsed: [[String?]: [ImageBuild]] = [:]
 
     /// Those that a project's history needs.
     private var released: Set<ImageBuild> = []
@@ -43,29 +45,24 @@ struct ImageDemand: Sendable {
         for (id, service) in state.services {
             if service.value.spec.annotations.isProject {
                 needs.formUnion(failedPulls(of: id, in: state))
-                keepPrivateImages(of: service.value)
+                keepPrivateImages(of: service)
             }
-            let specs = [service.value.spec, service.value.previousSpec].compactMap(\.self).filter {
-                $0.task.container?.build != nil
-            }
-            for spec in specs {
-                for build in note(spec.task) {
-                    owners[build, default: []].append((spec, service.value.spec))
-                }
-            }
-            if specs.isEmpty { continue }
+            let (current, previous) = (
+                note(service.value.spec.task), note(service.value.previousSpec?.task)
+            )
+            for build in current { owners[build, default: []].append((service, false)) }
+            for build in previous { owners[build, default: []].append((service, true)) }
+            if current.isEmpty && previous.isEmpty || !state.hasTasks(id) { continue }
             for (old, _) in state.predecessors(in: service.value) {
                 guard let node = old.node, let build = state.nextBuild(after: old) else { continue }
                 awaited.insert(Need(node: node, build: build))
             }
-            // Tasks share a few templates, whose labels are parsed only once.
-            var parsed: [ObjectIdentifier: [ImageBuild]] = [:]
+
             for task in state.sharedTasks(of: id) where task.value.isLive {
                 let isWaiting = task.value.observed < .ready && task.value.desired < .shutdown
                 let template = task.value.template
                 guard isWaiting || template !== service.value.template else { continue }
-                let all = parsed[ObjectIdentifier(template)] ?? note(template.value.spec)
-                parsed[ObjectIdentifier(template)] = all
+                let all = note(template.value.spec)
                 guard isWaiting, task.value.observed >= .assigned, let node = task.value.node,
                     let build = state.find(node)?.value.build(among: all)
                 else { continue }
@@ -89,18 +86,21 @@ struct ImageDemand: Sendable {
     func allows(_ node: Node, toKeep build: ImageBuild) -> Bool {
         node.build(among: [build]) != nil
             && (node.role == .manager && released.contains(build)
-                || (owners[build] ?? []).contains {
-                    node.mayHoldCode(of: $0) && node.mayHoldCode(of: $1)
+                || (owners[build] ?? []).contains { service, isPrevious in
+                    node.mayHoldCode(of: service.value.spec)
+                        && (!isPrevious || service.value.previousSpec.map(node.mayHoldCode) == true)
                 })
     }
 
     /// An image that nodes cannot pull is kept like a local build.
-    private mutating func keepPrivateImages(of service: Service) {
-        for case let spec? in [service.spec, service.previousSpec]
+    private mutating func keepPrivateImages(of service: Shared<Service>) {
+        for case (let spec?, let isPrevious) in [
+            (service.value.spec, false), (service.value.previousSpec, true),
+        ]
         where spec.accessWithoutLogin ?? .open != .open {
             for build in spec.annotations.pulledBuilds {
                 builds[build] = builds[build] ?? [spec.task.container?.image ?? ""]
-                owners[build, default: []].append((spec, service.spec))
+                owners[build, default: []].append((service, isPrevious))
             }
         }
     }
@@ -121,9 +121,12 @@ struct ImageDemand: Sendable {
         }
     }
 
-    private mutating func note(_ spec: TaskSpec) -> [ImageBuild] {
-        guard let container = spec.container else { return [] }
-        let all = container.builds
+    private mutating func note(_ spec: TaskSpec?) -> [ImageBuild] {
+        guard let container = spec?.container, let label = container.labels[ServiceLabel.build]
+        else { return [] }
+        let labels = [label, container.labels[ServiceLabel.variants]]
+        let all = parsed[labels] ?? container.builds
+        parsed[labels] = all
         for build in all where builds[build]?.contains(container.image) != true {
             builds[build, default: []].append(container.image)
         }

@@ -75,14 +75,12 @@ extension ClusterState {
         }
         let folders = MountedFolders(service.spec.task)
         let volumes = service.writtenVolumes
-        return services.first { id, other in
+        return leavingServices.compactMap { self.service($0.key) }.first { other in
             // Once a task is told to stop, its node does the waiting.
-            other.value.isPendingDelete
-                && (!folders.isEmpty
-                    && folders.areWritten(by: MountedFolders(other.value.spec.task))
-                    || other.value.writtenVolumes.contains(where: volumes.contains))
-                && countTasks(of: id) { $0.value.isStanding } > 0
-        }?.value.value.name
+            (!folders.isEmpty && folders.areWritten(by: MountedFolders(other.spec.task))
+                || other.writtenVolumes.contains(where: volumes.contains))
+                && countTasks(of: other.id) { $0.value.isStanding } > 0
+        }?.name
     }
 }
 

@@ -15,8 +15,8 @@ package struct Deploy: Engine, Sendable {
     private static let silenceMax = Duration.seconds(60)
     /// How much longer than Compose it waits for a healthy check.
     static let graceSeconds = 120
-    /// The API has no events for tasks.
-    private static let pollMilliseconds: UInt64 = 100
+    /// The API has no events for tasks. A tenth of the time so far is added at most.
+    private static let pollMilliseconds: ClosedRange<UInt64> = 15...100
 
     private var services: [Service]
     private let orphans: [String]
@@ -93,6 +93,16 @@ package struct Deploy: Engine, Sendable {
         outputs.append(steps.first.map { .perform($0) } ?? .end(.deployed([:])))
     }
 
+    private mutating func poll(at now: Moment, after milliseconds: UInt64? = nil) {
+        answeredAt = answeredAt ?? now
+        let tenth = now.milliseconds(since: answeredAt ?? now) / 10
+        let usual = min(
+            max(tenth, Self.pollMilliseconds.lowerBound),
+            Self.pollMilliseconds.upperBound
+        )
+        due = now.advanced(milliseconds: milliseconds ?? usual)
+    }
+
     private mutating func end(_ outcome: Outcome) {
         steps = []
         outputs.append(
@@ -117,13 +127,11 @@ package struct Deploy: Engine, Sendable {
         for (subject, text) in status.progress.sorted(by: <) { say(text, of: subject) }
         if status.isWaiting {
             let since = answeredAt ?? now
-            answeredAt = since
             // Managers know how long each task may take to stop.
             guard request.phase == .stop || now < since.advanced(by: Self.silenceMax) else {
                 return end(.stopped("it has made no progress for a minute; see 'waggle doctor'"))
             }
-            due = now.advanced(milliseconds: request.phase == .delete ? 500 : Self.pollMilliseconds)
-            return
+            return poll(at: now, after: request.phase == .delete ? 500 : nil)
         }
         obstacles += status.obstacles
         guard status.obstacles.isEmpty || request.verb == .restart && request.phase == .stop else {
@@ -212,7 +220,7 @@ package struct Deploy: Engine, Sendable {
         }
         guard failed.isEmpty else { return end(.failed(failed)) }
         if isWaiting {
-            due = now.advanced(milliseconds: Self.pollMilliseconds)
+            poll(at: now)
         } else {
             end(.deployed(rollouts))
         }

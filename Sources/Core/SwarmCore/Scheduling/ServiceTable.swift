@@ -13,6 +13,8 @@ struct ServiceLoad: Sendable {
     var failures: [Failure] = []
     /// The result of the last attempt, if it placed nothing.
     var rest: Rest?
+    /// Whether `hold` has found nothing that its tasks could wait for, since it or they last changed.
+    var isNeverHeld = false
 
     var isNothing: Bool {
         strategy == nil && tasks.total == 0 && groups.isEmpty && failures.isEmpty
@@ -172,6 +174,7 @@ struct ServiceTable: Sendable {
         let place = place(of: service) ?? add(service)
         last = (service, place)
         change(&loads[place])
+        loads[place].isNeverHeld = false
         if loads[place].isNothing { remove(service, at: place) }
     }
 

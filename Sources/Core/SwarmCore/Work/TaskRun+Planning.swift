@@ -163,7 +163,9 @@ extension TaskRun {
         }
         if now < process.yieldsUntil { return ties.announced == .no ? nil : .drain }
         if ties.announced != .yes { return .announce }
-        enter(.running, "started")
+        let isOfImage =
+            health == .healthy && task?.template.value.spec.container?.hasHealthCheck == nil
+        enter(.running, isOfImage ? SwarmTask.startedHealthy : SwarmTask.started)
         return nil
     }
 

@@ -117,7 +117,10 @@ struct SwarmRoutes: Sendable {
             return .json(try zone.explanation(of: parameter("name"), type: parameter("type")))
         case ("rollouts", "GET"):
             return .json(
-                try await ServiceRoutes(swarm: swarm).rollouts(ofStack: parameter("stack"))
+                try await ServiceRoutes(swarm: swarm).rollouts(
+                    ofStack: parameter("stack"),
+                    isStartEnough: parameter("started") == "true"
+                )
             )
         case ("deploys/finish", "POST"):
             try await ServiceRoutes(swarm: swarm).finishDeploy(request.body)

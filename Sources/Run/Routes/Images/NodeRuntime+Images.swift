@@ -24,7 +24,7 @@ extension NodeRuntime {
         switch commands.first {
         case .createService(_, let spec), .updateService(_, _, let spec):
             if let container = spec.task.container, container.builds == builds {
-                try await parts.images.hold(container, engine)
+                try await parts.images.hold(container, tags: image?.tags ?? [], engine)
             }
         default: break
         }

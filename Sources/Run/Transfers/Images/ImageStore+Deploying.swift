@@ -76,7 +76,11 @@ extension ImageStore {
         }
         let origin = try await origin(of: image, as: name, engine)
         let builds = try await builds(of: image, engine)
-        guard builds.isEmpty else { return ManagerImage(origin, builds, created: image.created) }
+        guard builds.isEmpty else {
+            var own = ManagerImage(origin, builds, created: image.created)
+            own.tags = image.tags
+            return own
+        }
         if question.isLocal {
             throw DockerFault(
                 409,
@@ -138,14 +142,23 @@ extension ImageStore {
     }
 
     /// Gives the builds of a spec Waggle's tag, so that neither the next build nor a prune removes them.
-    package func hold(_ spec: ContainerSpec, _ engine: EngineClient) async throws(DockerFault) {
+    ///
+    /// `tags`: those that their image has just had.
+    package func hold(
+        _ spec: ContainerSpec,
+        tags: [String],
+        _ engine: EngineClient
+    ) async throws(DockerFault) {
         do {
             for build in spec.builds {
+                let tag = Self.tag(of: build, named: spec.image)
+                // A clean-up may be removing the tag of an unused one.
+                let isHeld = tags.contains(tag) && spares(tag: tag)
                 keeper.withLock { $0.hold(build, at: Clock.now()) }
-                let id = try await find(build, engine)
+                if isHeld { continue }
                 try await engine.tag(
-                    id ?? "sha256:\(build.digest)",
-                    as: Self.tag(of: build, named: spec.image)
+                    try await find(build, engine) ?? "sha256:\(build.digest)",
+                    as: tag
                 )
             }
         } catch {

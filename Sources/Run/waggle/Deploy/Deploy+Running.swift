@@ -44,9 +44,14 @@ extension LocalAPI {
     }
 
     /// By the names of the services.
-    func rollouts(of project: String) async throws -> [String: Rollout] {
+    func rollouts(of project: String, isStartEnough: Bool = false) async throws -> [String: Rollout]
+    {
         var all: [String: Rollout] = [:]
-        for fields in try await swarm("rollouts", .init("stack", project)).fields(
+        for fields in try await swarm(
+            "rollouts",
+            .init("stack", project),
+            .init("started", "\(isStartEnough)")
+        ).fields(
             [RolloutFields].self
         ) {
             guard let phase = Rollout.Phase(rawValue: fields.phase) else {

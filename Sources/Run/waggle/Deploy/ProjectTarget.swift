@@ -45,7 +45,12 @@ struct ProjectTarget: ParsableArguments {
                 switch step {
                 case .ask(let request): return .answered(try await ask(request))
                 case .watch:
-                    return .watched(try await socket.daemon().rollouts(of: request.project))
+                    return .watched(
+                        try await socket.daemon().rollouts(
+                            of: request.project,
+                            isStartEnough: verb != .rollback
+                        )
+                    )
                 case .confirm(let volumes):
                     let lines = volumes.map { "  \($0)" }
                     let text = ["These volumes will be deleted, with all their data:"] + lines

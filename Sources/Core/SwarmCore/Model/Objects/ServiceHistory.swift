@@ -37,17 +37,19 @@ extension Timestamp {
 extension ClusterState {
     /// The latest deploy of a stack, and its last write; nil if it is known to have ended.
     func lastDeploy(of stack: String) -> (start: Timestamp, last: Timestamp)? {
-        let newest = services(inStack: stack).compactMap(\.value.history).max {
-            $0.writtenAt < $1.writtenAt
-        }
+        let newest = services(inStack: stack).filter { $0.value.history != nil }.max {
+            $0.value.history?.writtenAt ?? .zero < $1.value.history?.writtenAt ?? .zero
+        }?.value.history
         return newest.flatMap { $0.isFinished ? nil : ($0.lastDeploy, $0.writtenAt) }
     }
 
     func services(inStack stack: String) -> [Shared<Service>] {
-        if stack == "" { return [] }
-        return services.map(\.value).filter {
-            $0.value.spec.annotations.stack == stack && !$0.value.isPendingDelete
-        }
+        stack == "" ? [] : members(ofStack: stack).filter { !$0.value.isPendingDelete }
+    }
+
+    /// With the removed ones, in the order of their ids.
+    func members(ofStack stack: String) -> [Shared<Service>] {
+        stackServices.values(from: Pair(stack, .first)) { $0.first == stack }
     }
 
     /// Adds a user's create or update to the history of the service, and to that of its stack.

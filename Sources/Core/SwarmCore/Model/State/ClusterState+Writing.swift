@@ -7,6 +7,7 @@ extension ClusterState {
         if let old = old?.value { unlist(old) }
         if let new {
             services[new.id] = box
+            stackServices[Pair(new.spec.annotations.stack, new.id)] = box
             list(new)
         } else if let old {
             services.removeValue(for: old.value.id)
@@ -25,6 +26,8 @@ extension ClusterState {
         for config in service.spec.configIDs { configServices.remove(Pair(config, id)) }
         for port in service.publishedPorts { publishedPorts.removeValue(for: Pair(port.key, id)) }
         unallocatedServices.remove(id)
+        stackServices[Pair(service.spec.annotations.stack, id)] = nil
+        if service.isPendingDelete { leavingServices.remove(id) }
         if service.template.value.hasMounts { serviceMounts[id] = nil }
         if service.hasIngressPort { publishers[id] = nil }
     }
@@ -40,7 +43,10 @@ extension ClusterState {
         // Its last tasks still answer while they stop.
         if service.hasIngressPort { publishers[id] = ServiceAddresses(of: service) }
         // A service that is being removed frees its name and its ports for other services.
-        if service.isPendingDelete { return }
+        if service.isPendingDelete {
+            leavingServices.insert(id)
+            return
+        }
         serviceNames[service.name.folded] = id
         for port in service.publishedPorts { publishedPorts[Pair(port.key, id)] = port.mode }
         if !isAllocated(service) { unallocatedServices.insert(id) }

@@ -44,6 +44,11 @@ package struct ClusterState: Equatable, Sendable {
     /// service count under `none`.
     var networkTasks: SortedMap<Pair<NetworkID, ServiceID>, Int> = SortedMap()
 
+    /// Services without a stack are in the one without a name.
+    var stackServices: SortedMap<Pair<String, ServiceID>, Shared<Service>> = SortedMap()
+    /// Those that were removed, and still have tasks.
+    var leavingServices: SortedSet<ServiceID> = SortedSet()
+
     // Services by the objects they use.
     var networkServices: SortedSet<Pair<NetworkID, ServiceID>> = SortedSet()
     var secretServices: SortedSet<Pair<SecretID, ServiceID>> = SortedSet()

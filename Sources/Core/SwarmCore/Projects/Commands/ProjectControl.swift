@@ -82,9 +82,7 @@ package struct ProjectControl: Sendable {
 
     /// Those that were removed, and still have tasks.
     private var leaving: [Service] {
-        state.allServices.filter {
-            $0.isPendingDelete && $0.spec.annotations.stack == request.project
-        }
+        state.members(ofStack: request.project).map(\.value).filter(\.isPendingDelete)
     }
 
     private mutating func find() {

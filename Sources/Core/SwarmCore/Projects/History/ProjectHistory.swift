@@ -39,7 +39,12 @@ package struct ProjectHistory: Sendable {
     ///
     /// A job counts by the services that wait for it.
     package func works(at time: Timestamp) -> Bool {
-        state.rollouts(ofStack: project, at: time).allSatisfy { service, rollout in
+        let isResumed = services.contains {
+            $0.history?.resumedAt ?? .zero > $0.history?.writtenAt ?? .zero
+        }
+        return state.rollouts(ofStack: project, isStartEnough: isResumed, at: time).allSatisfy {
+            service,
+            rollout in
             let isOptional =
                 service.spec.annotations.labels[ServiceLabel.projectProfiles] ?? "" != ""
             if service.spec.mode?.isJob == true || isOptional && rollout.hasEnded { return true }
