@@ -8,8 +8,8 @@ package struct CompiledZone: Sendable {
     /// `seed` and `compiler` are those of the registry.
     package init(_ zone: StaticZone, seed: UInt64, compiler: RecordCompiler) {
         self.zone = zone
-        // Unordered: a table sorts its names.
         table = .make(
+            // Unordered: a table sorts its names.
             of: zone.names.lazy.map { ($0.key, $0.value) },
             seed: seed,
             compiler: compiler

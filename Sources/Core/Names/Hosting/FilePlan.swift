@@ -145,9 +145,9 @@ package struct FilePlan: Sendable {
     }
 
     /// Checks that the file's endpoints of a service have the same VIPs.
-    private static func checkServices(_ wanted: [Endpoint]) throws(Clash) {
+    private static func checkServices(_ listed: [Endpoint]) throws(Clash) {
         var modes: [Registry.ServiceKey: [IPAddress]] = [:]
-        for endpoint in wanted {
+        for endpoint in listed {
             guard let service = endpoint.service else { continue }
             let key = Registry.ServiceKey(network: endpoint.network, name: service.name)
             if let known = modes[key], known != service.virtualAddresses {
