@@ -187,8 +187,10 @@ struct MetricsTests {
             #expect((80 * 86_400...90 * 86_400).contains(seconds))
             #expect(page.value("waggle_cluster_tasks", ["state": "running"]) == 0)
             let families = page.helps.filter { $0.hasPrefix("waggle_cluster_") }
-            // This node has no engine.
+            // This node has no engine, and no service.
             let absent = [
+                "service_replicas_desired", "service_replicas_healthy", "service_failures_total",
+                "job_last_success_timestamp_seconds",
                 "engine_up", "node_can_run_tasks", "firewall_restorations_total",
                 "overlay_broken_paths", "relay_flows", "relay_refused_total",
             ]

@@ -274,7 +274,9 @@ package enum Sockets {
     }
 
     /// Reads up to `bytesMax` bytes into `buffer`; nil when none are available, 0 at the end of a
-    /// stream. With `peeks`, the bytes stay in the socket.
+    /// stream.
+    ///
+    /// With `peeks`, the bytes stay in the socket.
     package static func receive(
         _ socket: Int32,
         into buffer: inout [UInt8],

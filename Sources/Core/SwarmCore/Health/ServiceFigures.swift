@@ -1,7 +1,7 @@
 /// The numbers that `/metrics` has for each service.
 package struct ServiceFigures: Sendable {
     package let name: String
-    /// Nil for a job. A stopped service desires none, and neither does a command that has completed.
+    /// Nil for a job; a stopped service desires none, nor does a command that has completed.
     package private(set) var replicas: (desired: Int, healthy: Int)?
     package let failures: UInt64
     /// The date at which a job's last successful run has ended; zero without one, and nil for no job.

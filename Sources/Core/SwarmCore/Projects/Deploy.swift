@@ -15,7 +15,7 @@ package struct Deploy: Engine, Sendable {
     private static let silenceMax = Duration.seconds(60)
     /// How much longer than Compose it waits for a healthy check.
     static let graceSeconds = 120
-    /// The API has no events for tasks. A tenth of the time so far is added at most.
+    /// The pause between two looks, a tenth of the time so far; the API has no events for tasks.
     private static let pollMilliseconds: ClosedRange<UInt64> = 15...100
 
     private var services: [Service]

@@ -12,7 +12,7 @@ struct ZoneFiles: Sendable {
     /// One file with those that it includes.
     private struct File: Sendable {
         let setting: Configuration.ZoneFile
-        /// By path. Times and sizes of files would miss some changes.
+        /// The texts by path, since times and sizes of files would miss some changes.
         var texts: [String: [UInt8]] = [:]
         var records: [StaticZone.Entry] = []
         var doubts: [String] = []

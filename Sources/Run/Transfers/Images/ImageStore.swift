@@ -47,7 +47,7 @@ package final class ImageStore: Sendable {
     /// The images that are pulled.
     package let collector: ImageCollector
 
-    /// `platform`: the node's own. `folder`: its folder `cluster`.
+    /// Creates the store of a node with that platform; `folder` is its folder `cluster`.
     package init(platform: Platform, folder: String? = nil) {
         (self.platform, collector) = (platform, ImageCollector(in: folder))
     }
