@@ -102,7 +102,7 @@ struct ManagersTests {
     func clocks() {
         // The first one found a bug once.
         let figures = SwarmWorld.run(
-            Seeds.of([13, 3, 1, 2, 4, 5, 6] as [UInt64], atLeast: 7).map {
+            Seeds.of([13, 8, 3, 1, 2, 4, 5, 6, 12] as [UInt64], atLeast: 7).map {
                 world($0) {
                     $0.faultMilliseconds = 40_000
                     $0.seconds = 600

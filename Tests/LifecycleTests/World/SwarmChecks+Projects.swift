@@ -115,9 +115,16 @@ extension SwarmWorld {
             if users.map(\.name) == [ProjectEdits.restore], users[0].spec.tiedNode != node {
                 continue
             }
+            // After a removal, the history still holds a volume against a prune, but its user may delete it by name.
+            let isDeployed = state.projectVolumes.contains { $0.name == name && $0.isDeployed }
+            let isRemoved =
+                state.releases.contains { $0.volumes.contains(name) }
+                && (users.allSatisfy(\.isPendingDelete)
+                    || isDeployed && !homes(of: name, on: machine).contains(where: \.isDeployed))
             guard let copy = machine.engine.volumes.sighting(name),
                 !VolumeNames(sources).spares(copy)
-                    || homes(of: name, on: machine).refusalToDelete(copy, on: node) == nil
+                    || !isRemoved
+                        && homes(of: name, on: machine).refusalToDelete(copy, on: node) == nil
             else { continue }
             note("\(name) is deleted on \(machine.name)")
             machine.engine.volumes.all[name] = nil

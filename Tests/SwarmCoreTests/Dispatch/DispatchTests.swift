@@ -225,6 +225,31 @@ struct DispatchTests {
         #expect(welcome.keyClock == 9 && welcome.keys.count == 1)
     }
 
+    @Test("nodes keep the volumes of a project's history from prunes, until that is deleted")
+    func history() throws {
+        var reception = try Reception()
+        let link = try reception.begin(reception.cluster.makeNode("a"))
+        var mount = Mount()
+        (mount.kind, mount.source, mount.target) = (.volume, "data", "/data")
+        let id = try reception.cluster.makeService("shop_db") {
+            $0.editContainer { $0.mounts = [mount] }
+            $0.annotations.labels = [ServiceLabel.stack: "shop", ServiceLabel.projectNode: "a"]
+        }
+        func spared(after commands: [Command]) throws -> [String]? {
+            for command in commands { try reception.cluster.apply(command) }
+            try reception.settle()
+            return reception.sent[link]?.compactMap {
+                if case .welcome(let welcome) = $0 { welcome.volumes } else { nil }
+            }.last
+        }
+        var ids = IDGenerator(seed: 1)
+        let storing = ProjectHistory(of: "shop", in: reception.cluster.state)
+            .commands(toStore: [1], &ids, at: reception.cluster.time)
+        #expect(try spared(after: storing + [.removeService(id)]) == ["data"])
+        let removals = ProjectHistory(of: "shop", in: reception.cluster.state).removals
+        #expect(try spared(after: removals) == [])
+    }
+
     @Test("a manager that leads no more sends its nodes to the one that does")
     func deposed() throws {
         var reception = try Reception()

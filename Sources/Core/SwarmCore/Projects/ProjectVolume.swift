@@ -100,6 +100,7 @@ extension ClusterState {
     func mayChangeProjects(_ change: Change) -> Bool {
         switch change.content {
         case .volume: true
+        case .secret(let step): (step.new ?? step.old)?.value.project != nil
         case .service(let step):
             (step.old?.value.isOfProject == true) != (step.new?.value.isOfProject == true)
                 || [step.old, step.new].contains {
