@@ -1,8 +1,9 @@
 import Base
 import Configuration
-import Daemon
 import Foundation
 import Testing
+
+@testable import Daemon
 
 /// Zone files in the configuration, and the configuration check.
 @Suite("Configuration: zone files")
@@ -12,6 +13,23 @@ struct ZoneFileTests {
         @    IN SOA ns1.x.example. root.x.example. ( 2 604800 86400 2419200 604800 )
         www  IN A   10.0.0.4
         """
+
+    @Test("a reload skips a file unless it or one that it includes has changed, by however little")
+    func unchanged() throws {
+        let folder = FileManager.default.temporaryDirectory
+            .appending(path: "waggle-zones-\(UUID().uuidString)")
+        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+        defer { try? FileManager.default.removeItem(at: folder) }
+        try Data("$INCLUDE part\n".utf8).write(to: folder.appending(path: "main"))
+        var files = ZoneFiles()
+        for (host, hasChanged) in [(1, true), (1, false), (2, true), (2, false)] {
+            try Data("a.example. 60 A 10.0.0.\(host)\n".utf8).write(
+                to: folder.appending(path: "part")
+            )
+            files = try ZoneFiles([.init(path: folder.path + "/main")], after: files)
+            #expect(files.hasChanged == hasChanged)
+        }
+    }
 
     /// Checks a configuration in a directory with these files; returns the error, or nil if there
     /// is none.

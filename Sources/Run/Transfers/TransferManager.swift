@@ -38,7 +38,8 @@ extension TransferManager {
             loop.post(input(state))
             // The engines read all services and many tasks, so a larger swarm's states come less often.
             // The sleep only throws when the task is cancelled, which also ends the states.
-            try? await Task.sleep(for: .milliseconds(min(10 + state.taskCount / 4, 1_000)))
+            let size = max(state.taskCount, state.serviceCount)
+            try? await Task.sleep(for: .milliseconds(min(10 + size / 4, 1_000)))
         }
     }
 

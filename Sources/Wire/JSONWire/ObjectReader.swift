@@ -55,6 +55,7 @@ package struct ObjectReader: Sendable {
         }
         self.members = members
         self.path = path
+        asked.reserveCapacity(32)
     }
 
     /// The object's keys in order.
@@ -65,7 +66,7 @@ package struct ObjectReader: Sendable {
 
     /// The value of `key` with any type; nil if it is missing.
     package mutating func value(_ key: String) -> JSONValue? {
-        if !asked.contains(key) { asked.append(key) }
+        asked.append(key)
         return members.first { $0.key == key }?.value
     }
 
@@ -195,7 +196,9 @@ package struct ObjectReader: Sendable {
     /// Throws: `FieldError` with the first key that no method has read, and the allowed ones.
     package func finish() throws(FieldError) {
         for member in members where !asked.contains(member.key) {
-            throw FieldError(path: path(of: member.key), .unknownKey(allowed: asked))
+            var seen: Set<String> = []
+            let allowed = asked.filter { seen.insert($0).inserted }
+            throw FieldError(path: path(of: member.key), .unknownKey(allowed: allowed))
         }
     }
 }

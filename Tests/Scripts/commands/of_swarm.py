@@ -46,7 +46,7 @@ def writes(bench: Bench, manager: Machine, count: int) -> dict[str, float]:
     """The manager's CPU for one write after a pause, among services that wait for a node."""
     client = Client(manager.socket)
     for number in range(count):
-        ports = [{"TargetPort": 80, "PublishedPort": 10_000 + number}] if number % 4 == 0 else []
+        ports = [{"TargetPort": 80, "PublishedPort": 10_000 + number}] if number % 10 == 0 else []
         labels = {"com.docker.stack.namespace": f"stack{number // 10}"}
         client("POST", "/services/create", spec(f"s{number}", "box:1", 1, Labels=labels, EndpointSpec={"Ports": ports}))
     time.sleep(6)
@@ -108,7 +108,7 @@ def services(bench: Bench) -> None:
     bench.command("jobs", 5)
     bench.command("jobs run report")
     bench.command("rebalance")
-    files, journal = bench.folder(), manager.state / "cluster/journal"
+    files, journal = bench.folder(), manager.state / "cluster/log"
     (files / "key").touch(0o600)
     (files / "key").write_bytes(bench.dice.randbytes(32))
     bench.command(f"backup {files}/backup --key-file {files}/key")
@@ -116,8 +116,8 @@ def services(bench: Bench) -> None:
     run("cp", "-a", journal, files / "journal")
     bench.command(f"journal verify {files}/journal")
     bench.command(f"journal dump {files}/journal")
-    bench.command(f"journal backup {files}/journal {files}/log")
-    bench.command(f"journal restore {files}/log {files}/restored")
+    bench.command(f"journal backup {files}/journal {files}/log --key-file {files}/key")
+    bench.command(f"journal restore {files}/log {files}/restored --key-file {files}/key")
     clear(*clients)
     if bench.is_large:
         few = writes(bench, manager, count // 10)
@@ -159,16 +159,15 @@ def projects(bench: Bench) -> None:
     for work, pairs in rounds.items():
         own, other = (statistics.median(side) for side in zip(*pairs))
         bench.add(work, own, "Compose", other, goal=1.0 if "checks" in work else 1.5 if "start" in work else 1.2)
-    write()
-    changed = seconds(lambda: bench.run("deploy", cwd=folder))
+    pairs = []
+    for _ in range(4):
+        write(healthcheck=check)
+        bench.run("deploy", cwd=folder)
+        write(healthcheck=check)
+        pairs.append([seconds(lambda: bench.run(line, cwd=folder)) for line in ("deploy", "project rollback")])
+    changed, back = (statistics.median(side) for side in zip(*pairs))
+    bench.add("waggle project rollback", back, "a deploy", changed, goal=1.0)
     bench.command("project history", cwd=folder)
-    bench.add(
-        "waggle project rollback",
-        seconds(lambda: bench.run("project rollback", cwd=folder)),
-        "a deploy",
-        changed,
-        goal=1.0,
-    )
     times("project down", "down")
 
 

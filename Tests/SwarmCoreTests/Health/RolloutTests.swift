@@ -32,6 +32,24 @@ final class RolloutTests {
         return (.waiting, 300)
     }
 
+    @Test("it waits 5 s only for a task without a health check", arguments: [false, true])
+    func waiting(hasCheck: Bool) throws {
+        let id = try create("web", "app:1") { spec in
+            spec.editContainer {
+                $0.healthCheck = HealthConfig()
+                $0.healthCheck?.test = [hasCheck ? "CMD" : "NONE"]
+            }
+        }
+        for _ in 0..<30
+        where cluster.state.tasks(of: id).count(where: { $0.observed == .running }) < 2 {
+            try cluster.pass(seconds: 1)
+        }
+        let started = cluster.state.rollouts(ofStack: "", isStartEnough: true, at: cluster.time)
+        #expect(started.map(\.rollout.phase) == [.running])
+        let (phase, seconds) = try end()
+        #expect(phase == .running && (hasCheck ? seconds == 0 : seconds >= 4))
+    }
+
     @Test("a port that cannot open fails a deploy on that node, and on no other")
     func closedPort() throws {
         _ = try create("web", "app:1")

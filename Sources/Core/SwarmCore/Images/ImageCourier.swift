@@ -263,8 +263,8 @@ package struct ImageCourier: Engine, Sendable {
         else { return }
         let spare = demand.nodes
             .filter {
-                demand.allows($0, toKeep: build) && !has($0.id, build)
-                    && holders[$0.id]?.hasFailed == false
+                !has($0.id, build) && holders[$0.id]?.hasFailed == false
+                    && demand.allows($0, toKeep: build)
             }
             .map { ImageDemand.Need(node: $0.id, build: build) }
             .min { retries[$0]?.count ?? 0 < retries[$1]?.count ?? 0 }

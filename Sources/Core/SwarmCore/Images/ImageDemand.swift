@@ -22,11 +22,8 @@ struct ImageDemand: Sendable {
     private(set) var state = ClusterState()
     /// Whether each node is known to be up or down.
     private(set) var isSettled = false
-    /// The services whose specs name each build.
+    /// The services whose private images each build stands for.
     private var owners: [ImageBuild: [(service: Shared<Service>, isPrevious: Bool)]] = [:]
-    /// The builds by the values of their labels, which many specs share.
-    private var parsed: [[String?]: [ImageBuild]] = [:]
-
     /// Those that a project's history needs.
     private var released: Set<ImageBuild> = []
 
@@ -42,17 +39,20 @@ struct ImageDemand: Sendable {
         isSettled = !state.nodes.contains {
             ![.ready, .down].contains($0.value.value.status.state)
         }
-        for (id, service) in state.services {
-            if service.value.spec.annotations.isProject {
+        var last: ServiceBuilds?
+        for (id, own) in state.serviceBuilds {
+            if own.isProject, let service = state.find(id) {
                 needs.formUnion(failedPulls(of: id, in: state))
                 keepPrivateImages(of: service)
             }
-            let (current, previous) = (
-                note(service.value.spec.task), note(service.value.previousSpec?.task)
-            )
-            for build in current { owners[build, default: []].append((service, false)) }
-            for build in previous { owners[build, default: []].append((service, true)) }
-            if current.isEmpty && previous.isEmpty || !state.hasTasks(id) { continue }
+            if own != last {
+                note(own.current, named: own.currentName)
+                note(own.previous, named: own.previousName)
+                last = own
+            }
+            guard !(own.current.isEmpty && own.previous.isEmpty), state.hasTasks(id),
+                let service = state.find(id)
+            else { continue }
             for (old, _) in state.predecessors(in: service.value) {
                 guard let node = old.node, let build = state.nextBuild(after: old) else { continue }
                 awaited.insert(Need(node: node, build: build))
@@ -61,8 +61,13 @@ struct ImageDemand: Sendable {
             for task in state.sharedTasks(of: id) where task.value.isLive {
                 let isWaiting = task.value.observed < .ready && task.value.desired < .shutdown
                 let template = task.value.template
-                guard isWaiting || template !== service.value.template else { continue }
-                let all = note(template.value.spec)
+                var all = own.current
+                if template !== service.value.template,
+                    let container = template.value.spec.container
+                {
+                    all = container.builds
+                    note(all, named: container.image)
+                }
                 guard isWaiting, task.value.observed >= .assigned, let node = task.value.node,
                     let build = state.find(node)?.value.build(among: all)
                 else { continue }
@@ -84,12 +89,18 @@ struct ImageDemand: Sendable {
 
     /// Whether a node may get a spare copy.
     func allows(_ node: Node, toKeep build: ImageBuild) -> Bool {
-        node.build(among: [build]) != nil
-            && (node.role == .manager && released.contains(build)
-                || (owners[build] ?? []).contains { service, isPrevious in
-                    node.mayHoldCode(of: service.value.spec)
-                        && (!isPrevious || service.value.previousSpec.map(node.mayHoldCode) == true)
-                })
+        func mayRun(_ service: Shared<Service>, _ isPrevious: Bool) -> Bool {
+            node.mayHoldCode(of: service.value.spec)
+                && (!isPrevious || service.value.previousSpec.map(node.mayHoldCode) == true)
+        }
+        guard node.build(among: [build]) != nil else { return false }
+        if node.role == .manager && released.contains(build) { return true }
+        return (owners[build] ?? []).contains(where: mayRun)
+            || state.serviceBuilds.contains { id, own in
+                let isCurrent = own.current.contains(build)
+                return (isCurrent || own.previous.contains(build))
+                    && state.find(id).map { mayRun($0, !isCurrent) } == true
+            }
     }
 
     /// An image that nodes cannot pull is kept like a local build.
@@ -121,15 +132,9 @@ struct ImageDemand: Sendable {
         }
     }
 
-    private mutating func note(_ spec: TaskSpec?) -> [ImageBuild] {
-        guard let container = spec?.container, let label = container.labels[ServiceLabel.build]
-        else { return [] }
-        let labels = [label, container.labels[ServiceLabel.variants]]
-        let all = parsed[labels] ?? container.builds
-        parsed[labels] = all
-        for build in all where builds[build]?.contains(container.image) != true {
-            builds[build, default: []].append(container.image)
+    private mutating func note(_ all: [ImageBuild], named name: String) {
+        for build in all where builds[build]?.contains(name) != true {
+            builds[build, default: []].append(name)
         }
-        return all
     }
 }

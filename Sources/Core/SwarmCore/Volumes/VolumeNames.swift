@@ -59,6 +59,6 @@ extension Service {
 extension ClusterState {
     /// The named local volumes of all current and previous specs, and of projects' histories.
     package var volumeSources: [String] {
-        Set(services.flatMap(\.value.value.volumeSources) + releases.flatMap(\.volumes)).sorted()
+        Set(serviceVolumes.flatMap(\.value) + releases.flatMap(\.volumes)).sorted()
     }
 }

@@ -148,7 +148,7 @@ package struct VolumeSurveyor: Engine, Sendable {
         let folders = Dictionary(grouping: all.flatMap(new.defaultUses), by: \.node)
         var (common, waiting) = (Occasion(sources: new.volumeSources), [NodeID: [TaskID]]())
         if common.sources.isEmpty, records.isEmpty, folders.isEmpty, reporters.isEmpty { return }
-        for (id, service) in new.services where service.value.template.value.hasMounts {
+        for (id, _) in new.serviceMounts {
             for task in new.sharedTasks(of: id)
             where task.value.observed < .running && task.value.status.error != ""
                 && !task.value.volumes.isEmpty

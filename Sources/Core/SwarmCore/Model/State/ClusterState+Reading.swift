@@ -50,6 +50,8 @@ extension ClusterState {
     package var allSecrets: [Secret] { secrets.map(\.value.value) }
     package var allConfigs: [Config] { configs.map(\.value.value) }
     package var taskCount: Int { tasks.count }
+    /// With those that are being removed.
+    package var serviceCount: Int { services.count }
     package var nodeCount: Int { nodes.count }
 
     /// The tasks that all services ask for together; it does not overflow.

@@ -30,6 +30,7 @@ extension ClusterState {
         if service.isPendingDelete { leavingServices.remove(id) }
         if service.template.value.hasMounts { serviceMounts[id] = nil }
         if service.hasIngressPort { publishers[id] = nil }
+        (serviceVolumes[id], serviceBuilds[id]) = (nil, nil)
     }
 
     private mutating func list(_ service: Service) {
@@ -40,6 +41,9 @@ extension ClusterState {
         for secret in service.spec.secretIDs { secretServices.insert(Pair(secret, id)) }
         for config in service.spec.configIDs { configServices.insert(Pair(config, id)) }
         if service.template.value.hasMounts { serviceMounts[id] = LocalMounts(service.spec) }
+        let sources = service.volumeSources
+        if !sources.isEmpty { serviceVolumes[id] = sources }
+        serviceBuilds[id] = ServiceBuilds(of: service)
         // Its last tasks still answer while they stop.
         if service.hasIngressPort { publishers[id] = ServiceAddresses(of: service) }
         // A service that is being removed frees its name and its ports for other services.

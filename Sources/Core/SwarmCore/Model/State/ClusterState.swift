@@ -59,6 +59,10 @@ package struct ClusterState: Equatable, Sendable {
     var publishers: SortedMap<ServiceID, ServiceAddresses> = SortedMap()
     /// The local mounts of the services that have mounts, which each use of a volume asks for.
     var serviceMounts: SortedMap<ServiceID, LocalMounts> = SortedMap()
+    /// The `volumeSources` of the services that have any.
+    var serviceVolumes: SortedMap<ServiceID, [String]> = SortedMap()
+    /// The services whose images nodes may have to copy.
+    var serviceBuilds: SortedMap<ServiceID, ServiceBuilds> = SortedMap()
     var unallocatedServices: SortedSet<ServiceID> = SortedSet()
     var unallocatedNetworks: SortedSet<NetworkID> = SortedSet()
     /// Nodes whose load balancer addresses differ from those they need.
