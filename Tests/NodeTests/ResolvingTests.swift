@@ -27,6 +27,12 @@ struct ResolvingTests {
                 "endpoint add --network shop --name api.1 --service api --vip 10.0.1.2 --ip 10.0.1.5"
             )
             #expect(try await dig("api", at: node) == ["10.0.1.2"])
+            let port = try #require(try await node.places()["box"]?.split(separator: ":").last)
+            #expect(
+                try await node.waggle("dig @127.0.0.1 -p \(port) +short api").text == "10.0.1.2"
+            )
+            let printed = try await node.waggle("query @127.0.0.1:\(port) api").text
+            #expect(printed.contains("status: NOERROR"))
             #expect(try await dig("tasks.api", at: node) == ["10.0.1.5"])
             #expect(try await dig("www.example.net", at: node) == ["192.0.2.80"])
         }

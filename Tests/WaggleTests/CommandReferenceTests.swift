@@ -20,6 +20,34 @@ struct CommandReferenceTests {
             ? [Waggle.usageString(for: command)] : subcommands.flatMap(usages)
     }
 
+    @Test("a command with more than five options has an example, which it takes")
+    func examples() throws {
+        var commands: [any ParsableCommand.Type] = [Waggle.self]
+        while let command = commands.popLast() {
+            commands += command.configuration.subcommands
+            let lines = Waggle.helpMessage(for: command, columns: 200)
+                .replacing("\\\n", with: "").split(separator: "\n")
+            // Every command has --help and --version.
+            guard lines.count(where: { $0.hasPrefix("  -") }) > 5 + 2 else { continue }
+            let examples = lines.drop { $0 != "Example:" }.filter { $0.hasPrefix("  waggle ") }
+            #expect(!examples.isEmpty, "\(command)")
+            for example in examples {
+                let words = example.split(separator: " ").dropFirst().map { String($0) }
+                #expect(try type(of: Waggle.parseAsRoot(words)) == command, "\(example)")
+            }
+        }
+    }
+
+    @Test("the first screen of the help has the everyday commands, names first")
+    func firstScreen() {
+        let screen = Waggle.helpMessage(columns: 80).components(separatedBy: "\n").prefix(24)
+        let commands = screen.filter { $0.hasPrefix("  waggle ") }.map {
+            $0.split(separator: " ")[1]
+        }
+        #expect(commands.first == "endpoint")
+        #expect(Set(commands).isSuperset(of: ["join", "explain", "deploy", "status", "doctor"]))
+    }
+
     @Test("it has the usage of every command")
     func page() throws {
         let file = URL(filePath: #filePath).deletingLastPathComponent()

@@ -56,7 +56,7 @@ struct JournalCommandTests {
             let name = URL(filePath: segment).lastPathComponent
             #expect(bad.contains("damaged: \(name): bytes 128..<"), "\(bad)")
         }
-        #expect(await Waggle.run(["journal", "verify", "/nowhere"]) == .absent)
+        #expect(await Waggle.run(["journal", "verify", "/nowhere"]) == .usage)
         #expect(await Waggle.run(["journal"]) == .usage)
     }
 
@@ -82,7 +82,7 @@ struct JournalCommandTests {
                 #expect(await Waggle.run(words) == .failed)
                 #expect(await Waggle.run(words + ["--unlock-key-file", other]) == .failed)
                 #expect(await Waggle.run(words + ["--unlock-key-file", none]) == .usage)
-                #expect(await Waggle.run(words + ["--unlock-key-file", "/nowhere"]) == .absent)
+                #expect(await Waggle.run(words + ["--unlock-key-file", "/nowhere"]) == .usage)
                 #expect(await Waggle.run(words + ["--unlock-key-file", right]) == .done)
             }
         }

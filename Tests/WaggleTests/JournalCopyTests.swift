@@ -161,8 +161,8 @@ struct JournalCopyTests {
             )
             #expect((old.high, old.low) != (new.high, new.low) && old.node == new.node)
             #expect(try await Self.values(in: "\(folder)/2") == 60)
-            #expect(await Waggle.run(["journal", "backup", "/nowhere", "\(folder)/x"]) == .absent)
-            #expect(await Waggle.run(["journal", "restore", "/nowhere", "\(folder)/x"]) == .absent)
+            #expect(await Waggle.run(["journal", "backup", "/nowhere", "\(folder)/x"]) == .usage)
+            #expect(await Waggle.run(["journal", "restore", "/nowhere", "\(folder)/x"]) == .usage)
         }
     }
 
@@ -198,7 +198,7 @@ struct JournalCopyTests {
             #expect(await Waggle.run(forced) == .failed)
             #expect(await Waggle.run(["journal", "backup", path, "\(folder)/b"]) == .failed)
             #expect(try FileManager.default.contentsOfDirectory(atPath: folder).sorted() == before)
-            #expect(await Waggle.run(["journal", "recover", "/nowhere"]) == .absent)
+            #expect(await Waggle.run(["journal", "recover", "/nowhere"]) == .usage)
             #expect(!FileManager.default.fileExists(atPath: "/nowhere"))
         }
     }

@@ -74,7 +74,7 @@ struct SealedBackupTests {
             let restore = ["journal", "restore", "\(folder)/b", "\(folder)/2"]
             #expect(await Waggle.run(backup) == .usage)
             #expect(await Waggle.run(backup + ["--key-file", "\(folder)/short"]) == .usage)
-            #expect(await Waggle.run(backup + ["--key-file", "\(folder)/none"]) == .absent)
+            #expect(await Waggle.run(backup + ["--key-file", "\(folder)/none"]) == .usage)
             #expect(!FileManager.default.fileExists(atPath: "\(folder)/b"))
             #expect(await Waggle.run(backup + ["--key-file", "\(folder)/key"]) == .done)
             // Every value is 300 times the same byte.

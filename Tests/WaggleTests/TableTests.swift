@@ -50,8 +50,8 @@ struct TableTests {
         )
         #expect(
             Views.sandboxes([sandbox.json]) == """
-                NAME  STATE                     ADDRESS  PLACE  NETWORKS  ORIGIN
-                p     failed (no such process)  -        pid 7  a,b       command
+                NAME  STATE                     ADDRESS  ATTACHED TO  NETWORKS  ORIGIN
+                p     failed (no such process)  -        pid 7        a,b       command
                 """
         )
         let endpoint = EndpointReport(
@@ -66,8 +66,8 @@ struct TableTests {
         )
         #expect(
             Views.endpoints([endpoint.json]) == """
-                ID  NETWORK  NAME   ADDRESS           SERVICE  VIP  TIE      STATE    AGE
-                e1  n        web.1  10.0.0.1,fd00::1  -        -    ttl 30s  drained  1m
+                ID  NETWORK  NAME   ADDRESS           SERVICE  VIP  ENDS WITH  STATE    AGE
+                e1  n        web.1  10.0.0.1,fd00::1  -        -    ttl 30s    drained  1m
                 """
         )
         let record = RecordReport(
@@ -84,14 +84,14 @@ struct TableTests {
         )
         #expect(
             Views.records([record.json]) == """
-                NETWORK  NAME  TYPE  VALUE     TTL  OWNER  PATH  AGE  STATE
-                n        web   A     10.0.0.1  5    n1     own   3s   static
+                NETWORK  NAME  TYPE  VALUE     TTL  OWNER  SOURCE  AGE  STATE
+                n        web   A     10.0.0.1  5    n1     own     3s   static
                 """
         )
         let status = StatusReport(version: "1", nodeName: "n1").json
         #expect(
             Views.status(status).hasPrefix(
-                "node       n1, version 1, up 0s\nswarm      inactive\nplanes     names"
+                "node       n1, version 1, up 0s\nswarm      inactive\ndns        "
             )
         )
         #expect(

@@ -19,6 +19,9 @@ package struct DaemonCommand: AsyncParsableCommand {
               {"dns": {"zoneFiles": [{"zone": "x.example", "file": "db.x.example"}]}}
             --check prints the first fault of the configuration and its zone files and exits with 2, or \
             warnings, if any, and exits with 0.
+
+            Example:
+              waggle daemon --config /etc/waggle/waggle.json --check
             """
     )
 

@@ -11,10 +11,11 @@ struct DigCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "dig",
         abstract: "Run this machine's dig against the resolver of a container.",
-        usage: "waggle dig --from X ARGUMENTS..."
+        usage: "waggle dig [--from X] ARGUMENTS...",
+        discussion: "Without --from, it asks from this machine, as plain dig does."
     )
 
-    @Option(help: Resolver.help) var from: String
+    @Option(help: Resolver.help) var from: String?
     @OptionGroup var socket: SocketOption
     @Argument(
         parsing: .allUnrecognized,
@@ -22,20 +23,24 @@ struct DigCommand: AsyncParsableCommand {
     ) var arguments: [String] = []
 
     func run() async throws {
+        guard Resolver.isInstalled("dig") else {
+            throw CommandFailure(
+                .failed,
+                what: "dig",
+                why: "dig is not installed",
+                advice: "install bind9-dnsutils, or use 'waggle query'"
+            )
+        }
+        guard let from else {
+            let why = Program.replaceProcess(by: ["dig"] + arguments)
+            throw CommandFailure(.failed, what: "dig", why: "\(why)")
+        }
         let resolver = try await Resolver(from, at: socket.daemon(for: "dig"))
         let asked = try DigArguments(arguments)
         func words(_ server: SocketEndpoint) -> [String] {
             ["dig", "@\(server.address)", "-p", "\(server.port)"] + asked.rest
         }
         let server = asked.server(besides: resolver.address)
-        guard Resolver.isInstalled("dig") else {
-            throw CommandFailure(
-                .failed,
-                what: "dig",
-                why: "dig is not installed",
-                advice: "install bind9-dnsutils, or use 'waggle query --from'"
-            )
-        }
         guard var relay = resolver.relay else {
             throw resolver.run(words(server ?? resolver.address), for: "dig")
         }

@@ -8,7 +8,13 @@ extension EndpointCommand {
     struct Add: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "add",
-            abstract: "Add or change endpoints and print their ids."
+            abstract: "Add or change endpoints and print their ids.",
+            discussion: """
+                Example:
+                  waggle endpoint add --network lab.test --name db --ip 192.0.2.9
+                  waggle endpoint add --network lab.test --name api1 --ip 192.0.2.21 \\
+                    --service api --check http:8080/health
+                """
         )
 
         @Option(help: ArgumentHelp("Network of the endpoint.", valueName: "net")) var network:
@@ -53,7 +59,7 @@ extension EndpointCommand {
         @Option(help: "Remove the endpoint when this process exits.") var pid: Int?
         @Option(
             help: ArgumentHelp(
-                "Remove the endpoint after this time unless it is renewed.",
+                "Remove the endpoint after this time unless it is renewed. It is not the TTL of DNS answers.",
                 valueName: "seconds"
             )
         ) var ttl: Seconds?

@@ -43,7 +43,7 @@ struct EndpointCommand: ParsableCommand {
     struct Renew: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "renew",
-            abstract: "Renew an endpoint's TTL."
+            abstract: "Keep an endpoint for its --ttl again."
         )
 
         @Argument(help: "Endpoint id.") var id: String

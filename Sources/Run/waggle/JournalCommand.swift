@@ -84,7 +84,7 @@ private enum JournalFolder {
             var advice: String?
             switch error {
             case .system(let cause) where cause.isNoSuchFile:
-                status = .absent
+                status = .usage
                 advice = "specify the directory of a manager's journal"
             case .locked, .otherUnlockKey: advice = UnlockOption.advice
             default: break

@@ -42,8 +42,8 @@ extension JournalCopies {
             case RaftNodeError.journal(let error): why = "\(error)"
             case JournalError.locked, JournalError.otherUnlockKey: advice = UnlockOption.advice
             case RaftNodeError.system(let error): why = "\(error)"
-            case JournalError.system(let error) where error.isNoSuchFile: status = .absent
-            case let error as SystemError where error.isNoSuchFile: status = .absent
+            case JournalError.system(let error) where error.isNoSuchFile: status = .usage
+            case let error as SystemError where error.isNoSuchFile: status = .usage
             default: break
             }
             throw CommandFailure(status, what: command, why: why, advice: advice)

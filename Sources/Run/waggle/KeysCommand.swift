@@ -108,7 +108,7 @@ enum KeyText {
             }
         } catch {
             throw CommandFailure(
-                .failed,
+                .usage,
                 what: command,
                 why: "\(file ?? "standard input"): \(error)",
                 advice: "specify \(wanted)"

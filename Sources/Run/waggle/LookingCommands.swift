@@ -54,33 +54,42 @@ struct ExplainCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "explain",
         abstract: "Explain step by step how a container's query is answered.",
-        discussion: "Without --from, it explains a name of the zone in dns.external."
+        usage: "waggle explain NAME [TYPE] [--from X] [--json] [--socket <socket>]",
+        discussion: """
+            It also takes dig's -x ADDRESS and -t TYPE. Without --from, it explains a name of the zone in dns.external.
+            """
     )
 
-    @Argument(help: "Name to look up.") var name: String
-    @Argument(help: "Record type.") var type: String = "A"
+    @Argument(help: ArgumentHelp("NAME and TYPE, in any order.", valueName: "words"))
+    var words: [String] = []
+    @Option(name: .customShort("x"), help: .hidden) var reverse: String?
+    @Option(name: .customShort("t"), help: .hidden) var type: String?
     @Option(name: [.customLong("from"), .customLong("sandbox")], help: Resolver.help)
     var sandbox: String?
     @OptionGroup var json: JSONFlag
     @OptionGroup var socket: SocketOption
 
-    func validate() throws {
-        if RecordType(type) == nil {
-            throw ValidationError("\(type) is not a record type such as A, AAAA, SRV or TYPE65")
+    private func target() throws -> QueryTarget {
+        if let word = words.first(where: { $0.hasPrefix("@") || $0.hasPrefix("+") }) {
+            throw ValidationError("\(word) is for 'waggle query'; name the container with --from")
         }
         do {
-            _ = try DomainName(typed: name)
+            return try QueryTarget(words, reverse: reverse, type: type)
         } catch {
-            throw ValidationError("\(name) is not a domain name: \(error)")
+            throw ValidationError("\(error)")
         }
-        if sandbox == nil, !name.contains(".") {
+    }
+
+    func validate() throws {
+        if try !"\(target().name)".contains("."), sandbox == nil {
             throw ValidationError("name the container that asks with --from")
         }
     }
 
     func run() async throws {
+        let target = try target()
         let query =
-            [APIRequest.Parameter("name", name), .init("type", type.uppercased())]
+            [APIRequest.Parameter("name", "\(target.name)"), .init("type", "\(target.type)")]
             + (sandbox.map { [.init("sandbox", $0)] } ?? [])
         try await socket.daemon(for: "explain").show(
             sandbox == nil ? ["swarm", "zone"] : ["explain"],

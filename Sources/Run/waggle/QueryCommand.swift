@@ -11,8 +11,12 @@ struct QueryCommand: AsyncParsableCommand {
         abstract: "Query a DNS server, by default the one in /etc/resolv.conf.",
         usage:
             "waggle query [@ADDR[:PORT]] NAME [TYPE] [--from X] [--tcp] [--dnssec] [--short] [--json]",
-        discussion:
-            "It also takes dig's -x ADDRESS, -t TYPE, -p PORT, +short, +tcp, +dnssec and +noall +answer."
+        discussion: """
+            It also takes dig's -x ADDRESS, -t TYPE, -p PORT, +short, +tcp, +dnssec and +noall +answer.
+
+            Example:
+              waggle query tasks.db --from web --short
+            """
     )
 
     @Argument(help: ArgumentHelp("@ADDR[:PORT], NAME and TYPE, in any order.", valueName: "words"))

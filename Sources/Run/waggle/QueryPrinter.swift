@@ -50,6 +50,7 @@ package enum QueryPrinter {
             case .full:
                 let transport = reply.isOverTCP ? "tcp" : "udp"
                 return try MessagePrinter.text(of: reply.bytes)
+                    .replacing(", rcode: ", with: ", status: ", maxReplacements: 1)
                     + ";; from \(reply.server) over \(transport) in \(reply.milliseconds) ms"
             case .json:
                 return try document(reply, message).description

@@ -17,7 +17,11 @@ struct SandboxCommand: ParsableCommand {
     struct Add: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "add",
-            abstract: "Start a resolver in a network namespace or on an address."
+            abstract: "Start a resolver in a network namespace or on an address.",
+            discussion: """
+                Example:
+                  waggle sandbox add probe --listen 127.0.0.1:5300 --network lab.test
+                """
         )
 
         @Argument(help: "Sandbox name.") var name: String?
@@ -43,7 +47,7 @@ struct SandboxCommand: ParsableCommand {
             )
         )
         var allow: [String] = []
-        @Flag(help: "Never forward queries.") var `internal` = false
+        @Flag(help: "Forward queries only to upstreams on its own networks.") var `internal` = false
         @Flag(help: "Redirect port 53 instead of binding it.") var redirect = false
         @Option(help: ArgumentHelp("resolv.conf to rewrite.", valueName: "file"))
         var resolvConf: String?

@@ -32,7 +32,7 @@ struct UnlockOption: ParsableArguments {
             )
         } catch {
             throw CommandFailure(
-                (error as? SystemError)?.isNoSuchFile == true ? .absent : .failed,
+                (error as? SystemError)?.isNoSuchFile == true ? .usage : .failed,
                 what: "journal \(command)",
                 why: "\(error)"
             )

@@ -7,7 +7,8 @@ import Terminal
 /// Missing fields show as `-`, so that the command also works with an older daemon.
 package enum Views {
     package static func sandboxes(_ document: JSONValue) -> String {
-        table(document, ["NAME", "STATE", "ADDRESS", "PLACE", "NETWORKS", "ORIGIN"]) { sandbox in
+        table(document, ["NAME", "STATE", "ADDRESS", "ATTACHED TO", "NETWORKS", "ORIGIN"]) {
+            sandbox in
             let kind = Table.cell(sandbox["kind"])
             let error = sandbox["error"]?.stringValue.map { " (\($0))" } ?? ""
             return [
@@ -20,7 +21,7 @@ package enum Views {
 
     package static func endpoints(_ document: JSONValue) -> String {
         let header = [
-            "ID", "NETWORK", "NAME", "ADDRESS", "SERVICE", "VIP", "TIE", "STATE", "AGE",
+            "ID", "NETWORK", "NAME", "ADDRESS", "SERVICE", "VIP", "ENDS WITH", "STATE", "AGE",
         ]
         return table(document, header) { endpoint in
             [
@@ -47,7 +48,7 @@ package enum Views {
     }
 
     package static func records(_ document: JSONValue) -> String {
-        let header = ["NETWORK", "NAME", "TYPE", "VALUE", "TTL", "OWNER", "PATH", "AGE", "STATE"]
+        let header = ["NETWORK", "NAME", "TYPE", "VALUE", "TTL", "OWNER", "SOURCE", "AGE", "STATE"]
         return table(document, header) { record in
             ["network", "name", "type", "value", "ttl", "owner", "path"].map {
                 Table.cell(record[$0])
@@ -91,10 +92,7 @@ package enum Views {
     }
 
     package static func status(_ document: JSONValue) -> String {
-        func pairs(_ key: String) -> String {
-            (document[key]?.objectValue ?? [])
-                .map { "\($0.key) \(Table.cell($0.value))" }.joined(separator: ", ")
-        }
+        func count(_ key: String) -> String { Table.cell(document["counts"]?[key]) }
         var lines = [
             (
                 "node",
@@ -102,8 +100,14 @@ package enum Views {
                     + "version \(Table.cell(document["version"])), "
                     + "up \(Table.age(document["uptimeSeconds"]?.intValue))"
             ),
-            ("planes", pairs("planes")),
-            ("counts", pairs("counts")),
+            ("dns", Table.cell(document["planes"]?["names"])),
+            ("gossip", Table.cell(document["planes"]?["gossip"])),
+            ("networks", count("networks")), ("sandboxes", count("sandboxes")),
+            (
+                "endpoints",
+                "\(count("endpoints")) on this node, \(count("remoteEndpoints")) on others"
+            ),
+            ("names", count("names")),
             ("upstreams", Table.cell(document["upstreams"])),
             ("profile", Table.cell(document["profile"])),
             ("state", Table.cell(document["stateDirectory"])),

@@ -10,48 +10,56 @@ package struct Waggle: AsyncParsableCommand {
         commandName: "waggle",
         abstract: "DNS and service discovery for containers, and a swarm for the docker command.",
         discussion: """
-            Run 'waggle setup' once, or export DOCKER_HOST=unix:///run/waggle/waggle.sock. Then:
+            Names:
+              waggle endpoint add   Give an address a name on a network.
+              waggle sandbox add    Answer a network's names at an address.
+              waggle records        List the names.
+              waggle explain        Show why a name gets its answer.
+              waggle join           Share names with other machines.
 
-              docker swarm init
-              docker service create --name web --publish 8080:80 --replicas 3 nginx
+            Containers, after 'waggle setup' and 'docker swarm init':
+              waggle deploy         Run the Compose file of this folder.
+              waggle project        Stop, start, roll back or remove it.
 
-            The commands below cover what the docker command does not.
+            This node:
+              waggle status         Show its state.
+              waggle doctor         Find faults, with their fixes.
             """,
         version: "\(WaggleVersion.text) (commit \(buildCommit))",
-        subcommands: [DaemonCommand.self, SetupCommand.self, MachineTrial.self],
         groupedSubcommands: [
+            CommandGroup(
+                name: "DNS",
+                subcommands: [
+                    EndpointCommand.self, SandboxCommand.self, NetworkCommand.self,
+                    RecordsCommand.self, ExplainCommand.self, DigCommand.self, QueryCommand.self,
+                    QueriesCommand.self, TopCommand.self, FlushCommand.self,
+                ]
+            ),
+            CommandGroup(
+                name: "Gossip",
+                subcommands: [
+                    JoinCommand.self, JoinTokenCommand.self, MembersCommand.self, LeaveCommand.self,
+                    ForgetCommand.self, KeysCommand.self,
+                ]
+            ),
             CommandGroup(
                 name: "Swarm",
                 subcommands: [
                     DeployCommand.self, ProjectCommand.self, PlanCommand.self, JobsCommand.self,
-                    RebalanceCommand.self,
-                    VolumeCommand.self,
-                    BackupCommand.self,
+                    RebalanceCommand.self, VolumeCommand.self, UICommand.self, BackupCommand.self,
                     RestoreCommand.self, ReconnectCommand.self, ImportCommand.self,
                 ]
             ),
             CommandGroup(
-                name: "Inspect",
+                name: "Node",
                 subcommands: [
-                    StatusCommand.self, DoctorCommand.self, UICommand.self, TopCommand.self,
-                    RecordsCommand.self, ExplainCommand.self, DigCommand.self,
-                    QueryCommand.self, QueriesCommand.self, JournalCommand.self,
+                    StatusCommand.self, DoctorCommand.self, DaemonCommand.self, SetupCommand.self,
+                    MachineTrial.self,
                 ]
             ),
             CommandGroup(
-                name: "Names",
-                subcommands: [
-                    SandboxCommand.self, EndpointCommand.self, NetworkCommand.self,
-                    FlushCommand.self, OCIHookCommand.self,
-                ]
-            ),
-            CommandGroup(
-                name: "Gossip cluster",
-                subcommands: [
-                    MembersCommand.self, JoinCommand.self, JoinTokenCommand.self, LeaveCommand.self,
-                    ForgetCommand.self,
-                    AuditCommand.self, KeysCommand.self,
-                ]
+                name: "Advanced",
+                subcommands: [AuditCommand.self, JournalCommand.self, OCIHookCommand.self]
             ),
         ]
     )

@@ -26,7 +26,9 @@ package enum APISocketPath {
         exists: (String) -> Bool,
         configured: () -> String? = { nil }
     ) -> String {
-        if let named = flag ?? named(in: environment) { return named }
+        if let named = flag ?? named(in: environment) {
+            return String(named.trimmingPrefix("unix://"))
+        }
         let own = forDaemon(
             isRoot: isRoot,
             runtimeDirectory: environment["XDG_RUNTIME_DIR"]

@@ -22,6 +22,9 @@ struct DeployCommand: AsyncParsableCommand {
         discussion: """
             Run it on a manager, where you would run 'docker compose up'. It exits with 0 once all services run or \
             have completed. 'waggle project down' removes them, and keeps their volumes.
+
+            Example:
+              waggle deploy -f compose.yaml -f production.yaml --remove-orphans
             """
     )
 

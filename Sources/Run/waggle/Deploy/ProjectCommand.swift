@@ -15,7 +15,11 @@ struct ProjectCommand: ParsableCommand {
 
     struct Stop: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Stop services until their next start or deploy."
+            abstract: "Stop services until their next start or deploy.",
+            discussion: """
+                Example:
+                  waggle project stop -p shop web
+                """
         )
 
         @OptionGroup var target: ProjectTarget
@@ -26,7 +30,11 @@ struct ProjectCommand: ParsableCommand {
 
     struct Start: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Start services, and those that they depend on."
+            abstract: "Start services, and those that they depend on.",
+            discussion: """
+                Example:
+                  waggle project start -p shop web
+                """
         )
 
         @OptionGroup var target: ProjectTarget
@@ -37,7 +45,11 @@ struct ProjectCommand: ParsableCommand {
 
     struct Restart: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Stop services, and start them in new containers."
+            abstract: "Stop services, and start them again.",
+            discussion: """
+                Example:
+                  waggle project restart -p shop web
+                """
         )
 
         @OptionGroup var target: ProjectTarget
@@ -48,7 +60,11 @@ struct ProjectCommand: ParsableCommand {
 
     struct History: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "List the releases that a rollback can bring back."
+            abstract: "List the releases that a rollback can bring back.",
+            discussion: """
+                Example:
+                  waggle project history -p shop
+                """
         )
         @OptionGroup var target: ProjectTarget
         @OptionGroup var json: JSONFlag
@@ -73,7 +89,12 @@ struct ProjectCommand: ParsableCommand {
     struct Rollback: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Bring back an earlier release, with its images, configs and variables.",
-            discussion: "Secrets and the data in volumes stay as they are, and no job runs again."
+            discussion: """
+                Secrets and the data in volumes stay as they are, and no job runs again.
+
+                Example:
+                  waggle project rollback -p shop 2
+                """
         )
         @OptionGroup var target: ProjectTarget
         @Argument(
@@ -91,7 +112,11 @@ struct ProjectCommand: ParsableCommand {
 
     struct Down: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Stop and remove the services, with their networks, secrets and configs."
+            abstract: "Stop and remove the services, with their networks, secrets and configs.",
+            discussion: """
+                Example:
+                  waggle project down -p shop
+                """
         )
 
         @OptionGroup var target: ProjectTarget

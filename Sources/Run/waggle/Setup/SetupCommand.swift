@@ -20,6 +20,9 @@ struct SetupCommand: AsyncParsableCommand {
             can be brought back. Start --join on the other nodes first: they wait for --import, on its \
             TCP port 2378. No task stops until all nodes have checked themselves and answered. After an \
             interruption, run the same command again.
+
+            Example:
+              waggle setup --yes
             """
     )
 
