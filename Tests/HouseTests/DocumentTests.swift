@@ -82,9 +82,12 @@ struct DocumentTests {
         let readme = try #require(Repository.text("README.md"))
         let page = try #require(Repository.text("docs/internals/performance.md"))
         let section = try #require(readme.components(separatedBy: "\n## Figures\n").last)
-        let rows = section.components(separatedBy: "\n").prefix { $0 != "" }.dropFirst(2)
-        #expect(rows.count > 2)
-        for row in rows { #expect(page.contains(row), "\(row)") }
+        let items = section.split(separator: "\n").filter { $0.hasPrefix("- ") }
+        #expect(items.count == 3)
+        for item in items {
+            let pair = item.matches(of: /[0-9.]+ (?:µs|s|Gbit\/s)/).map(\.output)
+            #expect(pair.count == 2 && page.contains(pair.joined(separator: " | ")), "\(item)")
+        }
     }
 
     @Test("the manual lists each difference from Docker's DNS that the comparison allows")

@@ -40,7 +40,7 @@ struct BuildScriptTests {
         let outcome = try await Harness.run([
             try #require(Executable.beside("waggle")), "--version",
         ])
-        #expect(outcome.text == "0.4.0 (commit \(commit.prefix(8)))")
+        #expect(outcome.text == "0.5.0 (commit \(commit.prefix(8)))")
     }
 
     @Test("a misspelt suite is refused with the names of all suites")

@@ -1,4 +1,4 @@
 /// The version in the command line and `GET status`.
 package enum WaggleVersion {
-    package static let text = "0.4.0"
+    package static let text = "0.5.0"
 }

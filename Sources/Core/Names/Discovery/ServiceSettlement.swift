@@ -5,7 +5,7 @@ package import Base
 /// All nodes use the same total order, so they answer alike whatever the order of arrival: a
 /// binding with a VIP before one without, then the lowest service id, then the lowest addresses.
 /// Records carry no version of their service, so only a `ServiceDirectory` knows the newest binding.
-/// Source: docs/guides/without-swarm.md.
+/// Source: docs/guides/gossip.md.
 package struct ServiceSettlement: Sendable {
     /// The chosen binding of each service that has more than one.
     package private(set) var standing: [DomainName: ServiceMembership] = [:]

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# A new user installs the package, types the README's first example, and reboots.
+# A new user installs the package, types the README's Compose file, and reboots.
 declare root work
 # shellcheck source=../../stacks/pages.sh
 source "$root/Tests/Scripts/stacks/pages.sh"
@@ -22,7 +22,7 @@ shows() {
     has_lines "$text" "${@:3}"
 }
 step() { check "${2%%$'\n'*}" shows "$@"; }
-type_page < <(sed -n '/^    \$ waggle setup/,/^$/{s/^    \$/    node1$/; p}' "$root/README.md")
+type_page < <(sed -n '/^## A Compose file/,/^## /p' "$root/README.md")
 check "the swarm is Waggle's" on 1 'waggle status | grep -i manager'
 check "the app answers" answers 192.0.2.1:8080
 

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The stack of docs/guides/beyond-docker.md: each label has its effect, with `web` on the other node.
+# The stack of docs/reference/labels.md: each label has its effect, with `web` on the other node.
 declare root work
 
 cp -r "$root/fixtures/compose/beyond" "$work/stack"

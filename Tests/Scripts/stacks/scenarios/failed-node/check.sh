@@ -19,7 +19,7 @@ sql() { on "$1" exec shop_db.1 psql -h 127.0.0.1 -U postgres -Atc "$2"; }
 back_up() {
     check "a row is committed" sql "$1" 'create table if not exists t (n int); insert into t values (1)'
     check "the database stops" waggle_on "$1" project stop db
-    step "$1" "$(commands volumes 'Back up a volume' | sed -n 's/^    \(.*\)# back up$/\1/p')"
+    step "$1" "$(commands volumes 'Back up a volume' | grep '^    waggle volume export')"
     check "and starts again" waggle_on "$1" project start db
 }
 fail() {
@@ -40,7 +40,7 @@ fail 1
 eventually "node1 is down" prints 'node1 +Down' on 2 node ls
 cp -r "$work/first" "$work/second" && cd "$work/second" || exit
 check "a take-over is refused" refuses 'node1 is down' waggle_on 2 deploy --take-over
-type_page < <(commands project-data 'With other managers')
+type_page < <(commands volumes 'With other managers')
 is_back 2 1
 eventually "the doctor finds no fault of the project" finds_none 2 shop_
 
@@ -50,14 +50,14 @@ back_up 2
 head -c 32 /dev/urandom > backup.key
 check "the swarm is backed up" waggle_on 2 backup swarm.backup --key-file backup.key
 fail 2
-type_page < <(commands project-data 'If it was the only manager')
+type_page < <(commands volumes 'If it was the only manager')
 is_back 4 2
 
 back_up 4
 fail 4
 check "without a backup, a worker leaves" on 3 swarm leave
 check "and creates a new swarm" on 3 swarm init --advertise-addr 192.0.2.3
-step 3 "$(commands volumes 'Back up a volume' | sed -n 's/^    \(.*\)# restore$/\1/p')"
+step 3 "$(commands volumes 'Back up a volume' | grep '^    waggle volume import')"
 check "the project is deployed there" waggle_on 3 deploy
 is_back 3 3
 

@@ -127,7 +127,7 @@ way_back() {
     rows shop-db-1 y xxxy
     # shellcheck disable=SC2317 # The guide's lines call it.
     waggle() { waggle_on 1 "$@"; }
-    lines=$(sed -n '/^## Go back to Compose/,/^## /s/^    //p' "$root/docs/guides/project-data.md")
+    lines=$(sed -n '/^## Go back to Compose/,/^## /s/^    //p' "$root/docs/guides/volumes.md")
     check "the guide's way back works" told eval "${lines//$'\n'/$'\n'' [ $? = 0 ] && '}"
     check "it says how to delete the outdated copy" eval "$(advice 'docker volume rm shop_data.replaced')"
     said 'docker volume rm shop_data.replaced'

@@ -1,2 +1,2 @@
 # shellcheck shell=bash
-export machines=1
+export machines=2

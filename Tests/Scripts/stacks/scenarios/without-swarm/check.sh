@@ -8,7 +8,9 @@ source "$root/Tests/Scripts/stacks/transcript.sh"
 # shellcheck source=machines.sh
 source machines.sh
 cd "$work" || exit
-guide=$root/docs/guides/without-swarm.md
+guide=$work/guides.md
+cat "$root"/docs/guides/{dns,gossip,networks}.md > "$guide"
+echo "## End" >> "$guide"
 
 # Only a look may have to wait for gossip, for a check or for a program's start.
 step() {
@@ -31,8 +33,9 @@ restart() {
 
 section 'Names by hand'
 check "a daemon that was not told to join has no open port" not is_open 1
-section 'Several nodes'
-section Checks
+section 'Join a gossip cluster'
+section 'Gossip keys'
+section 'Health checks'
 check "the failing endpoint has left the shared name" answers api 192.0.2.21
 check "and keeps its own" answers api2 192.0.2.22
 check "explain has the result" prints 'failing, last check: connection refused' waggle_on 1 explain api --from probe

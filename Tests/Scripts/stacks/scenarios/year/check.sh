@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The shop of docs/guides/example.md on three managers, under a steady load and the guide's alerts: releases with broken
+# The shop of docs/guides/stacks.md on three managers, under a steady load and the guide's alerts: releases with broken
 # ones among them, rollbacks, a drain and a rebalance, a lost node, and a restore from an export.
 # KIND is `project` or `stack`. SHORT=1 has three releases in place of twenty, and does not wait for the doctor.
 declare images root work
