@@ -184,5 +184,5 @@ format: ## rewrite the sources in the house format
 lint: ## check the format and the scripts without changing anything
 	swift format lint --strict --configuration $(CONFIGURATION) -r Sources Tests
 	shellcheck --external-sources --source-path=SCRIPTDIR .ci/build .ci/cross/build .ci/cross/toolchain .ci/unpack .ci/dist/* .ci/executable .ci/fuzz-replay .ci/lint-python .ci/portable .ci/run .ci/tools fixtures/differential/observe \
-		$$(find Tests/Scripts -type f \( -name '*.sh' -o ! -name '*.*' \) ! -name Dockerfile)
+		$$(find Tests/Scripts -type f \( -name '*.sh' -o ! -name '*.*' \) ! -name Dockerfile -exec grep -L '^#!.*python' {} +)
 	.ci/lint-python
