@@ -64,11 +64,11 @@ eventually "restarts the tasks of the plan" as_planned
 check "a second plan is empty" prints '^No changes' plan "${words[@]}"
 MEMORY=9999G
 check "a task that fits no node is named" prints 'shop_web.1 would wait: no suitable node \(insufficient resources' exits 5 plan "${words[@]}"
-escape=(service update --label-add $'note=\e[2J' shop_web)
-check "a label's control character is escaped" prints 'note: \(not set\) -> .*\[2J' exits 5 plan "${escape[@]}"
+escape=(service update --label-add $'note\e[2J=text' shop_web)
+check "a label's control character is escaped" prints 'note.*\[2J: \(not set\) -> ' exits 5 plan "${escape[@]}"
 check "and never printed" not grep -q $'\e' <(plan "${escape[@]}")
 exits 5 planned "${escape[@]}"
-check "but JSON has the exact text" jq -e '.changed[0].fields | any(.new == "\u001b[2J")' "$work/plan"
+check "but JSON has the exact text" jq -e '.changed[0].fields | any(.field == "Labels.note\u001b[2J")' "$work/plan"
 check "a refusal is named" refuses '! refused: .*waggle.image' plan service update --label-add waggle.image=x shop_web
 check "a drain lists the task that finds no other node" prints 'shop_db.1 would wait' exits 5 plan node update --availability drain node2
 check "docker's own options are refused" refuses 'expected a command of stack' plan -- --host "$DOCKER_HOST" stack rm shop

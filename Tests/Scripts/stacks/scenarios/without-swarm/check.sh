@@ -9,8 +9,7 @@ source "$root/Tests/Scripts/stacks/transcript.sh"
 source machines.sh
 cd "$work" || exit
 guide=$work/guides.md
-cat "$root"/docs/guides/{dns,gossip,networks}.md > "$guide"
-echo "## End" >> "$guide"
+sed 's/^# /## /' "$root"/docs/guides/{dns,gossip,networks}.md > "$guide"
 
 # Only a look may have to wait for gossip, for a check or for a program's start.
 step() {
