@@ -164,16 +164,16 @@ def endpoints(bench: Bench) -> None:
     own, other = medians(
         [(start(daemon.running(), daemon.port, name), start(program(*dnsmasq), port, name)) for _ in range(ROUNDS)]
     )
-    bench.add("waggle daemon, until it answers", own, "dnsmasq", other, goal=3)
+    bench.add("waggle daemon, until it answers", own, "dnsmasq", other, goal=3, ceiling=13)
     with daemon.running() as process:
         times = []
         for number in range(ROUNDS):
             listed.append({"network": "net", "name": f"new{number}", "ip": "10.200.0.1"})
             daemon.write()
             times.append(reload(process, daemon.port, f"new{number}"))
-        bench.add("a reload that adds an endpoint", statistics.median(times), "dnsmasq's start", other, goal=3)
+        bench.add("a reload that adds an endpoint", statistics.median(times), "dnsmasq's start", other, goal=3, ceiling=8)
         bench.pair(
-            "waggle records", lambda: bench.run("records"), "--json", lambda: bench.run("records --json"), 3, goal=1.5
+            "waggle records", lambda: bench.run("records"), "--json", lambda: bench.run("records --json"), goal=1.5, ceiling=2.2
         )
         bench.pair(
             "waggle query",

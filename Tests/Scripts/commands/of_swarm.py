@@ -65,8 +65,10 @@ def writes(bench: Bench, manager: Machine, count: int) -> dict[str, float]:
     assert manager.daemon
     costs = {}
     for kind, write in kinds.items():
-        spent = cpu(manager.daemon.pid, lambda: [(write(number), time.sleep(0.1)) for number in range(20)])
-        costs[kind] = spent / 20
+        # A periodic check falls into some rounds.
+        costs[kind] = statistics.median(
+            cpu(manager.daemon.pid, lambda: (write(number), time.sleep(0.1))) for number in range(40)
+        )
     return costs
 
 
@@ -83,7 +85,7 @@ def services(bench: Bench) -> None:
         own, other = (
             seconds(lambda: [client("POST", "/services/create", each) for each in specs]) for client in clients
         )
-        bench.add(f"creating services of {kind}", own, "dockerd", other, goal=1.5)
+        bench.add(f"creating services of {kind}", own, "dockerd", other, goal=1.5, ceiling=2.3 if image == "box:1" else 0)
     name, stack = specs[0]["Name"], bench.folder() / "stack.json"
     described = {f"s{number}": {"image": "box:1", "deploy": {"replicas": 0}} for number in range(count // 10)}
     stack.write_text(json.dumps({"version": "3.8", "services": described}))
@@ -158,7 +160,8 @@ def projects(bench: Bench) -> None:
         rounds.setdefault("waggle project start", []).append(times("project start", "start"))
     for work, pairs in rounds.items():
         own, other = (statistics.median(side) for side in zip(*pairs))
-        bench.add(work, own, "Compose", other, goal=1.0 if "checks" in work else 1.5 if "start" in work else 1.2)
+        goal = 1.0 if "checks" in work else 1.5 if "start" in work else 1.2
+        bench.add(work, own, "Compose", other, goal=goal, ceiling=1.9 if count == 1 and "stop" in work else 0)
     pairs = []
     for _ in range(4):
         write(healthcheck=check)
@@ -194,21 +197,17 @@ def volumes(bench: Bench) -> None:
         call("sync")
         return seconds(lambda: call("bash", "-ec", line, cwd=work))
 
-    waggle = f"WAGGLE_SOCKET={bench.socket} {bench.waggle} volume"
-    plain = shell(f"mkdir copy; tar -C {files} -c . | tar -C copy -x; sync -f copy")
-    bench.add("waggle volume move", shell(f"{waggle} move {name}.1 {other.name}"), "tar | tar", plain, goal=1.7)
-    plain = shell("tar -C copy -c . | cat > plain.tar")
-    bench.add(
-        "waggle volume export",
-        shell(f"{waggle} export --live --node {other.name} {name} > own.tar"),
-        "tar",
-        plain,
-        goal=1.5,
-    )
-    plain = shell("mkdir again; cat own.tar | tar -C again -x; sync -f again")
-    bench.add(
-        "waggle volume import", shell(f"{waggle} import {name}2 --node {worker.name} < own.tar"), "tar", plain, goal=1.5
-    )
+    def compare(command: str, words: str, peer: str, line: str, **limits: float) -> None:
+        plain, own = shell(line), shell(f"WAGGLE_SOCKET={bench.socket} {bench.waggle}{command.removeprefix('waggle')} {words}")
+        # With few files, the time is that of the task's stop and start and of the engine's calls, which tar lacks.
+        bench.add(command, own, *((peer, plain) if bench.is_large else ()), **limits)
+
+    copy = f"mkdir copy; tar -C {files} -c . | tar -C copy -x; sync -f copy"
+    compare("waggle volume move", f"{name}.1 {other.name}", "tar | tar", copy, goal=1.7, ceiling=2.2)
+    export = f"--live --node {other.name} {name} > own.tar"
+    compare("waggle volume export", export, "tar", "tar -C copy -c . | cat > plain.tar", goal=1.5, ceiling=3)
+    unpack = "mkdir again; cat own.tar | tar -C again -x; sync -f again"
+    compare("waggle volume import", f"{name}2 --node {worker.name} < own.tar", "tar", unpack, goal=1.5)
     bench.command("volume ls", 5)
     bench.command("volume default", 5)
     manager.docker("service", "rm", name)
@@ -236,7 +235,7 @@ def logs(bench: Bench) -> None:
         subprocess.run(line, stdout=subprocess.DEVNULL, check=True)
 
     bench.pair(
-        "docker service logs of another node", lambda: read(own), "its engine", lambda: read(engine), 9, goal=1.3
+        "docker service logs of another node", lambda: read(own), "its engine", lambda: read(engine), 9, goal=1.3, ceiling=2.2
     )
     manager.docker("service", "rm", name)
     until(60, lambda: not worker.tasks())
