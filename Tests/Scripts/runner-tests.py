@@ -171,7 +171,11 @@ class RealTable(unittest.TestCase):
         self.assertEqual(self.readers(".ci/passed.txt"), set())
 
     def test_an_edit_repeats_only_the_checks_that_read_the_file(self):
-        for path in ("docs/internals/performance.md", "Sources/Benchmarks/README.md", "Tests/Scripts/healing/growth.py"):
+        for path in (
+            "docs/internals/performance.md",
+            "Sources/Benchmarks/README.md",
+            "Tests/Scripts/healing/growth.py",
+        ):
             self.assertEqual(self.readers(path), set(), path)
         self.assertEqual(self.readers("Tests/Scripts/healing/ledger.py"), {"churn", "flows"})
         self.assertEqual(self.readers("fixtures/raft/frames.txt"), {"all/RaftWire", "mutations/raft"})

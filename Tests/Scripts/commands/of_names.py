@@ -171,9 +171,16 @@ def endpoints(bench: Bench) -> None:
             listed.append({"network": "net", "name": f"new{number}", "ip": "10.200.0.1"})
             daemon.write()
             times.append(reload(process, daemon.port, f"new{number}"))
-        bench.add("a reload that adds an endpoint", statistics.median(times), "dnsmasq's start", other, goal=3, ceiling=8)
+        bench.add(
+            "a reload that adds an endpoint", statistics.median(times), "dnsmasq's start", other, goal=3, ceiling=8
+        )
         bench.pair(
-            "waggle records", lambda: bench.run("records"), "--json", lambda: bench.run("records --json"), goal=1.5, ceiling=2.2
+            "waggle records",
+            lambda: bench.run("records"),
+            "--json",
+            lambda: bench.run("records --json"),
+            goal=1.5,
+            ceiling=2.2,
         )
         bench.pair(
             "waggle query",

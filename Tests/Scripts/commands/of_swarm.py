@@ -85,7 +85,9 @@ def services(bench: Bench) -> None:
         own, other = (
             seconds(lambda: [client("POST", "/services/create", each) for each in specs]) for client in clients
         )
-        bench.add(f"creating services of {kind}", own, "dockerd", other, goal=1.5, ceiling=2.3 if image == "box:1" else 0)
+        bench.add(
+            f"creating services of {kind}", own, "dockerd", other, goal=1.5, ceiling=2.3 if image == "box:1" else 0
+        )
     name, stack = specs[0]["Name"], bench.folder() / "stack.json"
     described = {f"s{number}": {"image": "box:1", "deploy": {"replicas": 0}} for number in range(count // 10)}
     stack.write_text(json.dumps({"version": "3.8", "services": described}))
@@ -198,7 +200,10 @@ def volumes(bench: Bench) -> None:
         return seconds(lambda: call("bash", "-ec", line, cwd=work))
 
     def compare(command: str, words: str, peer: str, line: str, **limits: float) -> None:
-        plain, own = shell(line), shell(f"WAGGLE_SOCKET={bench.socket} {bench.waggle}{command.removeprefix('waggle')} {words}")
+        plain, own = (
+            shell(line),
+            shell(f"WAGGLE_SOCKET={bench.socket} {bench.waggle}{command.removeprefix('waggle')} {words}"),
+        )
         # With few files, the time is that of the task's stop and start and of the engine's calls, which tar lacks.
         bench.add(command, own, *((peer, plain) if bench.is_large else ()), **limits)
 
@@ -235,7 +240,13 @@ def logs(bench: Bench) -> None:
         subprocess.run(line, stdout=subprocess.DEVNULL, check=True)
 
     bench.pair(
-        "docker service logs of another node", lambda: read(own), "its engine", lambda: read(engine), 9, goal=1.3, ceiling=2.2
+        "docker service logs of another node",
+        lambda: read(own),
+        "its engine",
+        lambda: read(engine),
+        9,
+        goal=1.3,
+        ceiling=2.2,
     )
     manager.docker("service", "rm", name)
     until(60, lambda: not worker.tasks())
