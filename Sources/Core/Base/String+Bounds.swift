@@ -12,15 +12,15 @@ extension String {
     ///
     /// `keepsLayout`: whether line feeds and tabs stay.
     package func printable(keepsLayout: Bool = false) -> String {
-        if utf8.allSatisfy({ (0x20..<0x7f).contains($0) }) { return self }
-        let scalars = unicodeScalars.map { scalar -> Unicode.Scalar in
+        func stays(_ scalar: Unicode.Scalar) -> Bool {
             switch scalar.value {
-            case 0x09, 0x0a: keepsLayout ? scalar : "?"
-            case ..<0x20, 0x7f...0x9f, 0x2028...0x202e, 0x2066...0x2069: "?"
-            default: scalar
+            case 0x09, 0x0a: keepsLayout
+            case ..<0x20, 0x7f...0x9f, 0x2028...0x202e, 0x2066...0x2069: false
+            default: true
             }
         }
-        return String(UnicodeScalarView(scalars))
+        if unicodeScalars.allSatisfy(stays) { return self }
+        return String(UnicodeScalarView(unicodeScalars.map { stays($0) ? $0 : "?" }))
     }
 }
 

@@ -22,15 +22,17 @@ package struct Table {
     package var text: String {
         let all = [header] + rows
         // The last column is not filled up.
-        let widths = header.indices.dropLast().map { column in
-            all.reduce(0) { max($0, $1[column].count) }
-        }
-        return all.map { row in
+        let columns = header.indices.dropLast()
+        let lengths = columns.map { column in all.map { $0[column].count } }
+        let widths = lengths.map { ($0.max() ?? 0) + 2 }
+        return all.indices.map { row in
             var line = ""
-            for (column, cell) in row.enumerated() {
-                let isLast = column == row.count - 1
-                line += isLast ? cell : cell.padded(to: widths[column] + 2)
+            line.reserveCapacity(128)
+            for column in columns {
+                line += all[row][column]
+                line += String(repeating: " ", count: widths[column] - lengths[column][row])
             }
+            line += all[row].last ?? ""
             return line.trimmingSpacesAtEnd
         }.joined(separator: "\n")
     }
