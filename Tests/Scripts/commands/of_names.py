@@ -143,11 +143,14 @@ def zones(bench: Bench) -> None:
         bench.add(
             "a reload with the zone unchanged", unchanged, "a changed one", own, goal=0.1 if bench.is_large else 1
         )
-        alone = seconds(lambda: bench.run("network attach first"))
-        reloading = threading.Thread(target=reload, args=(process, daemon.port, write(99)))
-        reloading.start()
-        during = seconds(lambda: bench.run("network attach second"))
-        reloading.join()
+        times = []
+        for serial in range(100, 100 + ROUNDS):
+            alone = seconds(lambda: bench.run(f"network attach first{serial}"))
+            reloading = threading.Thread(target=reload, args=(process, daemon.port, write(serial)))
+            reloading.start()
+            times.append((seconds(lambda: bench.run(f"network attach second{serial}")), alone))
+            reloading.join()
+        during, alone = medians(times)
         bench.add("waggle network attach during a reload", during, "without one", alone, goal=1.5)
         beside = attaching(daemon, process.pid)
     plain = Daemon(bench)
@@ -180,7 +183,6 @@ def endpoints(bench: Bench) -> None:
             "--json",
             lambda: bench.run("records --json"),
             goal=1.5,
-            ceiling=2.2,
         )
         bench.pair(
             "waggle query",

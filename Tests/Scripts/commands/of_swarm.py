@@ -91,11 +91,16 @@ def services(bench: Bench) -> None:
     name, stack = specs[0]["Name"], bench.folder() / "stack.json"
     described = {f"s{number}": {"image": "box:1", "deploy": {"replicas": 0}} for number in range(count // 10)}
     stack.write_text(json.dumps({"version": "3.8", "services": described}))
-    deploy = f"stack deploy -d --resolve-image never -c {stack} shop"
+    deploy = ["stack", "deploy", "-d", "--resolve-image", "never", "-c", str(stack)]
+    for work in ("docker stack deploy", "docker stack deploy, again"):
+        ours, theirs = iter("abcde"), iter("abcde")
+        bench.pair(
+            work, lambda: manager.docker(*deploy, next(ours)), "dockerd", lambda: peer.docker(*deploy, next(theirs))
+        )
     reads = ["service ls", f"service ps {name}", f"service inspect {name}", "node ls", "network ls", "stack ls", "info"]
-    for line, rounds in [(deploy, 1), (deploy, 3), *((line, 5) for line in reads), (f"service scale -d {name}=0", 5)]:
-        work = "docker " + " ".join(line.split()[:2]) + (", again" if (line, rounds) == (deploy, 3) else "")
-        bench.pair(work, lambda: manager.docker(*line.split()), "dockerd", lambda: peer.docker(*line.split()), rounds)
+    for line in [*reads, f"service scale -d {name}=0"]:
+        work = "docker " + " ".join(line.split()[:2])
+        bench.pair(work, lambda: manager.docker(*line.split()), "dockerd", lambda: peer.docker(*line.split()))
     bench.add(
         "waggle doctor",
         statistics.median(
