@@ -88,7 +88,7 @@ inner=(nsenter --net --target "$(on 2 inspect -f '{{.State.Pid}}' "$(on 2 ps -qf
 { echo 'delete table ip waggle-dns; add table ip waggle-dns { flags owner; }'; sleep 20; } | "${inner[@]}" nft -i > /dev/null &
 eventually "a resolver whose rules cannot be restored is a problem" prints 'resolves no names' waggle_on 2 status
 eventually "until they are" not prints 'resolves no names' waggle_on 2 status
-check "a task fails with markup in its reason" create odd --no-resolve-image box:1 '<img src=x>'
+check "a task fails with markup in its reason" create odd --mount 'type=bind,source=/<img src=x>,target=/x' "${box[@]}"
 eventually "it stays text" shows '&lt;img src=x&gt;'
 kill_daemon 1
 eventually "the page says that it has lost the daemon" shows 'Lost the daemon'
