@@ -18,7 +18,9 @@ import Testing
 @Suite("The swarms of earlier releases", .serialized, .timeLimit(.minutes(5)))
 struct ReleasedSwarmTests {
     private static let folder = Repository.root.appending(path: "fixtures/state/releases").path
-    private static let releases = ["0c62c6ad", "0.1.0", "0.2.0", "0.3.0", "0.4.0"]
+    /// Those whose nodes hold a swarm until they are upgraded.
+    private static let belowFloor = ["0c62c6ad", "0.1.0", "0.2.0", "0.3.0"]
+    private static let releases = belowFloor + ["0.4.0", "0.5.0"]
     private static let volumes = "waggle/v1/swarm/volumes"
 
     /// The release's own answers, by their routes.
@@ -209,7 +211,7 @@ struct ReleasedSwarmTests {
                     on: node
                 )
             }
-            if release != "0.4.0" {
+            if Self.belowFloor.contains(release) {
                 let refused = try await write()
                 #expect(
                     refused.status == 409
