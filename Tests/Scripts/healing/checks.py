@@ -78,12 +78,14 @@ def slots(lab: Lab, services: dict[str, Any], tasks: list[Any], jobs: set[str]) 
         states = [(task["Status"]["State"], task["Status"].get("Err", "")) for task in own]
         require(states == [("running", "")] * wanted, f"{name} should have {wanted} tasks: {states}")
         require(len({task.get("Slot") or task["NodeID"] for task in own}) == wanted, f"{name} has a slot twice")
+    # A container that is kept has the label of its first task.
+    owners = {task["Status"]["ContainerStatus"]["ContainerID"]: task["ID"] for task in tasks}
     pids = {}
     for machine in lab.machines:
-        pids |= {task: pid_of(machine, own) for task, own in machine.tasks().items() if task not in jobs}
-    wrong = set(pids) ^ {task["ID"] for task in tasks}
-    require(not wrong, f"containers and tasks differ in {wrong}")
-    return pids
+        pids |= {own: pid_of(machine, own) for task, own in machine.tasks().items() if task not in jobs}
+    wrong = pids.keys() ^ owners.keys()
+    require(not wrong and len(owners) == len(tasks), f"containers and tasks differ in {wrong}")
+    return {owners[container]: pid for container, pid in pids.items()}
 
 
 def in_container(pid: int, *words: str) -> str:
