@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """Measures a worker with many stacks, beside dockerd's own swarm.
 
-usage: growth.py EXECUTABLE [small] [large] [dockerd] [networks]
+usage: growth.py EXECUTABLE [small] [large] [clear] [dockerd] [networks]
 
 A stack has its own network, three services with a task on the worker and three without tasks. Each is also on the network
 `proxy`, and has 30 variables and a secret; one publishes a port. Each container has an open connection. Small is 4 stacks,
-large is 40. dockerd runs the large one in mode dnsrr and without ports, so that it needs no IPVS. Root only.
+large is 40. dockerd runs the large one in mode dnsrr and without ports, so that it needs no IPVS.
+Clear is the large one with `encrypted=false`, at rest. Root only.
 """
 
 import contextlib
@@ -19,7 +20,7 @@ from collections.abc import Callable
 
 sys.dont_write_bytecode = True
 
-from machines import SERVER, Lab, laboratory, socket_in, until
+from machines import SERVER, Lab, laboratory, run, socket_in, until
 from traffic import Caller, ask, first_space, spaces, virtual_ips
 
 CEILINGS = {"a task is replaced on the other node": 1.0, "a task is replaced here": 1.0, "a minute at rest": 1.0}
@@ -28,14 +29,16 @@ CEILINGS = {"a task is replaced on the other node": 1.0, "a task is replaced her
 class Swarm:
     """A manager and the worker that is measured."""
 
-    def __init__(self, lab: Lab, is_docker: bool = False) -> None:
+    def __init__(self, lab: Lab, is_docker: bool = False, is_clear: bool = False) -> None:
         self.manager, self.worker = lab.machines
         self.mode = "dnsrr" if is_docker else "vip"
         for machine in lab.machines if is_docker else []:
             machine.stop()
             machine.socket = machine.engine_socket
         lab.form(managers=1)
-        self.manager.docker("network", "create", "-d", "overlay", "--subnet", "10.20.0.0/22", "proxy")
+        self.options = {"encrypted": "false"} if is_clear else {}
+        options = [f"--opt={key}={value}" for key, value in self.options.items()]
+        self.manager.docker("network", "create", "-d", "overlay", *options, "--subnet", "10.20.0.0/22", "proxy")
         self.manager.docker("secret", "create", "password", "-", given="secret")
 
     def create(self, name: str, role: str, replicas: int, networks: tuple[str, ...] = ("proxy",)) -> None:
@@ -66,7 +69,8 @@ class Swarm:
             }
             for place in range(6)
         }
-        known = {"networks": {"proxy": {"external": True}}, "secrets": {"password": {"external": True}}}
+        networks = {"proxy": {"external": True}, "default": {"driver_opts": self.options}}
+        known = {"networks": networks, "secrets": {"password": {"external": True}}}
         text = json.dumps({"version": "3.8", "services": services} | known)
         self.manager.docker(
             "stack", "deploy", "--resolve-image=never", "-c", "-", f"k{number}", given=text, timeout=300
@@ -81,10 +85,15 @@ class Swarm:
         until(300, lambda: len(spaces(self.manager, service).keys() - old) == len(old), pause=0.5)
 
     def ticks(self) -> int:
-        """The CPU time of the worker's daemon and of the programs that it has run."""
+        """The CPU time of the worker's daemon, of the programs that it has run, and of its wireguard-go."""
         daemon = self.worker.daemon
         pid = daemon.pid if daemon else int((self.worker.folder / "engine/engine.pid").read_text())
-        return sum(map(int, pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:15]))
+        tunnels = set(run("pgrep", "-x", "wireguard-go", check=False).stdout.split())
+        tunnels &= set(run("ip", "netns", "pids", self.worker.space).stdout.split())
+        return sum(
+            sum(map(int, pathlib.Path(f"/proc/{each}/stat").read_text().rpartition(")")[2].split()[11:15]))
+            for each in (pid, *tunnels)
+        )
 
     def cpu(self, work: Callable[[], object], times: int) -> float:
         """Milliseconds for one time, with the seconds in which an ended task keeps its addresses."""
@@ -134,7 +143,7 @@ class Swarm:
 
 def stacks(lab: Lab, size: str) -> dict[str, float]:
     """Fills the worker, and measures it."""
-    swarm, count = Swarm(lab, is_docker=size == "dockerd"), 4 if size == "small" else 40
+    swarm, count = Swarm(lab, size == "dockerd", size == "clear"), 4 if size == "small" else 40
     for name, role in (("db", "manager"), ("there", "manager"), ("here", "worker"), ("client", "worker")):
         swarm.create(name, role, 1)
     for number in range(count):
@@ -151,13 +160,12 @@ def stacks(lab: Lab, size: str) -> dict[str, float]:
         for space in set(spaces(swarm.manager).values()) - set(replaced.values()):
             sockets.enter_context(socket_in(space)).connect((address, 5432))
         time.sleep(10)
-        figures = {
-            "a minute at rest": swarm.cpu(lambda: time.sleep(56), 1),
-            "a task is replaced on the other node": swarm.cpu(lambda: swarm.replace("there"), 12),
-            "a task is replaced here": swarm.cpu(lambda: swarm.replace("here"), 12),
-        }
+        figures = {"a minute at rest": swarm.cpu(lambda: time.sleep(56), 2)}
+        if size != "clear":
+            figures["a task is replaced on the other node"] = swarm.cpu(lambda: swarm.replace("there"), 12)
+            figures["a task is replaced here"] = swarm.cpu(lambda: swarm.replace("here"), 12)
         print(*(f"  {what}: {value:.0f} ms of CPU" for what, value in figures.items()), sep="\n", flush=True)
-        if size != "dockerd":
+        if size in ("small", "large"):
             figures["bytes"] = swarm.written()
             print(f"  one more service: {figures['bytes']:.0f} bytes written", flush=True)
         if size == "large":
@@ -188,7 +196,8 @@ def main(waggle: str, parts: list[str]) -> bool:
         with laboratory(waggle, 2, "networks" if part == "dockerd" else "alone") as lab:
             found[part] = networks(lab) if part == "networks" else stacks(lab, part)
     is_well = not any(figures.get("lost") for figures in found.values())
-    for what, other, ceiling in [(what, "dockerd", most) for what, most in CEILINGS.items()] + [("bytes", "small", 2)]:
+    limits = [(what, "dockerd", most) for what, most in CEILINGS.items()]
+    for what, other, ceiling in [*limits, ("bytes", "small", 2), ("a minute at rest", "clear", 1.3)]:
         if {"large", other} <= found.keys():
             ratio = found["large"][what] / found[other][what]
             print(f"{what}, large over {other}: {ratio:.2f}")
@@ -197,7 +206,7 @@ def main(waggle: str, parts: list[str]) -> bool:
 
 
 if __name__ == "__main__":
-    PARTS = ["small", "large", "dockerd", "networks"]
+    PARTS = ["small", "large", "clear", "dockerd", "networks"]
     if len(sys.argv) < 2 or not set(sys.argv[2:]) <= set(PARTS):
         sys.exit(__doc__)
     sys.exit(not main(sys.argv[1], sys.argv[2:] or PARTS))
