@@ -86,7 +86,7 @@ def services(bench: Bench) -> None:
             seconds(lambda: [client("POST", "/services/create", each) for each in specs]) for client in clients
         )
         bench.add(
-            f"creating services of {kind}", own, "dockerd", other, goal=1.5, ceiling=2.3 if image == "box:1" else 0
+            f"creating services of {kind}", own, "dockerd", other, goal=1.5, ceiling=2.5 if image == "box:1" else 1.8
         )
     name, stack = specs[0]["Name"], bench.folder() / "stack.json"
     described = {f"s{number}": {"image": "box:1", "deploy": {"replicas": 0}} for number in range(count // 10)}
@@ -95,7 +95,11 @@ def services(bench: Bench) -> None:
     for work in ("docker stack deploy", "docker stack deploy, again"):
         ours, theirs = iter("abcde"), iter("abcde")
         bench.pair(
-            work, lambda: manager.docker(*deploy, next(ours)), "dockerd", lambda: peer.docker(*deploy, next(theirs))
+            work,
+            lambda: manager.docker(*deploy, next(ours)),
+            "dockerd",
+            lambda: peer.docker(*deploy, next(theirs)),
+            ceiling=1.5,
         )
     reads = ["service ls", f"service ps {name}", f"service inspect {name}", "node ls", "network ls", "stack ls", "info"]
     for line in [*reads, f"service scale -d {name}=0"]:

@@ -24,7 +24,7 @@ figure "an export of $megabytes MB from another node" "$own" "tar through a pipe
 rm "$work/plain.tar"
 mkdir "$work/copy"
 sync
-plain=$(seconds eval "cat '$work/data.tar' | tar -C '$work/copy' -x && sync -f '$work/copy'")
+plain=$(seconds eval "tar -C '$work/copy' -x < <(cat '$work/data.tar') && sync -f '$work/copy'")
 own=$(seconds eval "waggle_on 1 volume import copy --node node2 < '$work/data.tar'")
 figure "its import" "$own" "tar through a pipe, and a sync" "$plain" 1.5
 echo "figure: they add $(($(peak 1) - before[0])) MB to the manager's peak of memory, and $(($(peak 2) - before[1])) MB to the node's; goal 50"
