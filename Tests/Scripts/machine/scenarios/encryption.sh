@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2016
-# With the kernel's WireGuard, a capture between the nodes never has the text of an encrypted network.
+# With the kernel's WireGuard, a capture between the nodes never has the text of a network with default settings.
 declare work space
 
 boot 1 2
@@ -8,8 +8,8 @@ make_swarm 1 2
 ip netns exec "$space" tcpdump -Z root -lnAi any --immediate-mode udp > "$work/capture" 2> /dev/null &
 capture=$!
 check "services run on node2" on 1 '
-    docker network create -d overlay --attachable --opt encrypted secret
-    docker network create -d overlay --attachable plain
+    docker network create -d overlay --attachable secret
+    docker network create -d overlay --attachable --opt encrypted=false plain
     for network in secret plain; do
         docker service create -d --name $network --network $network --constraint node.hostname==node2 --stop-signal KILL \
             --hostname ${network}text nginx

@@ -95,4 +95,4 @@ check "the command has run only once" prints '^1$' sql 'select count(*) from run
 check "node3 may lose the stack's task" docker service update --quiet --update-monitor 1s --constraint-rm node.hostname==node3 --force blog_notes
 check "the new task has the volume" prints '^note$' notes busybox cat /data/note
 check "and reaches the folder over the clear network" prints '^page$' notes busybox wget -qO- http://pages/
-check "which is still clear" not prints 'encrypted.*true' docker network inspect -f '{{json .Options}}' blog_default
+check "which is still clear" not prints encrypted docker network inspect -f '{{json .Options}}' blog_default
