@@ -23,10 +23,12 @@ package struct Table {
         let all = [header] + rows
         // The last column is not filled up.
         let columns = header.indices.dropLast()
+        // Counting characters is slow, so each cell is counted once.
         let lengths = columns.map { column in all.map { $0[column].count } }
         let widths = lengths.map { ($0.max() ?? 0) + 2 }
         return all.indices.map { row in
             var line = ""
+            // Bytes; most lines then need one allocation.
             line.reserveCapacity(128)
             for column in columns {
                 line += all[row][column]

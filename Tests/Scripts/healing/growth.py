@@ -143,7 +143,7 @@ class Swarm:
 
 def stacks(lab: Lab, size: str) -> dict[str, float]:
     """Fills the worker, and measures it."""
-    swarm, count = Swarm(lab, size == "dockerd", size == "clear"), 4 if size == "small" else 40
+    swarm, count = Swarm(lab, is_docker=size == "dockerd", is_clear=size == "clear"), 4 if size == "small" else 40
     for name, role in (("db", "manager"), ("there", "manager"), ("here", "worker"), ("client", "worker")):
         swarm.create(name, role, 1)
     for number in range(count):
