@@ -414,7 +414,8 @@ struct ForwarderTests {
                 #expect(bench.now.milliseconds(since: asked) <= 4500)
             }
         }
-        bench.advance(milliseconds: 5000)
+        // A probe outlasts its exchange by up to 1.5 s.
+        bench.advance(milliseconds: 5500)
         #expect(bench.answers.count + bench.failures.count == askedAt.count)
         #expect(bench.forwarder.inFlight == 0)
         #expect(bench.closed.sorted() == bench.sent.map { $0.number }.sorted())

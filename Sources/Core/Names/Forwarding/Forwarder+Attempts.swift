@@ -96,8 +96,10 @@ extension Forwarder {
             state.waitMilliseconds << UInt64(min(round, 4)),
             UpstreamHealth.waitMillisecondsMax
         )
-        // The next upstream's reply, and that to a probe, have to come within this one's second.
-        if exchange.asked < exchange.order.count {
+        // The next upstream's reply, that to a probe, and this one's after a restart have to come within its second.
+        let isLastBesideSilent = exchange.asked == exchange.order.count && exchange.open.count > 1
+        let isAwaited = exchange.turns.held != nil && state.heardAt <= exchange.since
+        if exchange.asked < exchange.order.count || isLastBesideSilent || isAwaited {
             wait = min(wait, UpstreamHealth.firstMilliseconds)
         }
         let patience = transport == .stream ? UpstreamHealth.waitMillisecondsMax : wait

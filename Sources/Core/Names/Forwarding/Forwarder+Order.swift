@@ -33,6 +33,16 @@ extension Forwarder {
         _ = settle(exchange, at: now)
     }
 
+    /// Whether an earlier upstream that is up has not had the question yet.
+    ///
+    /// Only a probe gets ahead of one. Its reply then does not count, and its sender is asked in its turn.
+    func overtakes(_ upstream: Upstream, in exchange: Exchange) -> Bool {
+        let earlier = exchange.question.group.upstreams.prefix { $0 != upstream }
+        return exchange.order.dropFirst(exchange.asked).contains {
+            $0 < earlier.count && health[earlier[$0]]?.isDown != true
+        }
+    }
+
     /// Delivers a held reply once no earlier upstream is awaited; returns false if none is held.
     mutating func settle(_ exchange: Exchange, isOver: Bool = false, at now: Moment) -> Bool {
         guard var reply = exchange.turns.held?.reply, let sender = exchange.turns.held?.upstream
@@ -90,7 +100,9 @@ extension Forwarder {
     /// Each wait is four times the last, so that few attempts cover a server's restart.
     private mutating func askAgain(_ upstream: Upstream, in exchange: Exchange, at now: Moment) {
         let open = turns(of: upstream, in: exchange)
-        guard exchange.asked < Self.attemptsMax, open.last?.transport == .datagram else { return }
+        // The last attempts are kept for the first upstream, whose answer counts most.
+        let limit = Self.attemptsMax - (upstream == exchange.question.group.upstreams[0] ? 0 : 2)
+        guard exchange.asked < limit, open.last?.transport == .datagram else { return }
         exchange.asked += 1
         send(exchange, to: upstream, over: .datagram, round: 2 * open.count, at: now)
     }

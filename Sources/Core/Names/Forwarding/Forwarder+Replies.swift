@@ -11,6 +11,7 @@ extension Forwarder {
         }
         _ = closed(number)
         let exchange = open.exchange
+        if open.isProbe, overtakes(open.upstream, in: exchange) { return }
         exchange.sawReply = true
         if reply.isTruncated, open.transport == .datagram {
             exchange.truncated = reply
