@@ -238,6 +238,20 @@ final class ShortfallTests {
         try expectNone(for: 20)
     }
 
+    @Test("a stack's task whose data has left the swarm is listed within seconds")
+    func removedHome() throws {
+        let db = try cluster.makeDatabase(label: "pinned")
+        let home = try cluster.nodes(db)[0]
+        try expectNone(for: 70)
+        cluster.agents.away.insert(home)
+        try cluster.apply(.removeNode(home, isForced: true, blacklistUntil: .zero))
+        try cluster.pass(seconds: 12)
+        #expect(listed.map(\.kind) == [.data])
+        #expect(listed.first?.cause.contains("move --no-copy db.1") == true)
+        try cluster.change(.choose, to: cluster.otherNode(than: home))
+        try expectNone(for: 70)
+    }
+
     private func makeBackup(_ change: (inout ServiceSpec) -> Void = { _ in }) throws -> ServiceID {
         try cluster.makeDatabase("dump", label: "pinned") { spec in
             spec.mode = .replicatedJob(concurrentMax: 1, completions: 1)

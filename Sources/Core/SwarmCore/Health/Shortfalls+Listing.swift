@@ -14,7 +14,7 @@ extension Shortfalls {
                     !remembered.contains { $0.trouble.kind == lack.trouble.kind }
                 } + remembered
             if found.allSatisfy({ $0.trouble.kind == .unknown }),
-                let failed = failedDeploy(of: status)
+                let failed = failedDeploy(of: status) ?? awaitedData(of: status)
             {
                 found = [failed]
             }
@@ -28,6 +28,15 @@ extension Shortfalls {
                 fix: $0.fix(for: service)
             )
         } + shortfalls(of: service, reports)
+    }
+
+    /// Waiting cannot end this, so it does not wait for the minute, also in a stack.
+    private func awaitedData(of status: ServiceStatus) -> Lack? {
+        guard let decision = status.awaitedDecision(at: time), decision.kind == .data,
+            // A drain may be brief.
+            decision.detail.firstRange(of: OperatorDecision.drainedNode.rawValue) == nil
+        else { return nil }
+        return Lack("a task cannot start", decision)
     }
 
     private func repeatedFailures(of status: ServiceStatus) -> [Lack] {
