@@ -53,6 +53,12 @@ struct GossipLifeTests {
                 guard let name = world.machines[one].name else { continue }
                 world.kill(one)
                 world.run(seconds: world.dice.below(2) == 0 ? 20 : 60)
+                // Only a dead member can be forgotten, and a node that is alone suspects for longer.
+                for _ in 0..<40
+                where mates(one).contains(where: { world.node($0).table[name]?.isPresent == true })
+                {
+                    world.run(seconds: 1)
+                }
                 world.network.handle(world.machines[mates(one)[0]].place, .forget(name))
                 world.run(seconds: 3)
                 for mate in mates(one)

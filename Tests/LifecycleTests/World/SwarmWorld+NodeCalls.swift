@@ -57,8 +57,9 @@ extension SwarmWorld {
             request: request,
             began: now,
             faults: checks.faults,
-            isPromised: isSettled(machines[callee]) && isSettled(manager),
-            isEarly: manager.leader != nil && node.status.state == .ready
+            // An outdated node is refused at once.
+            isPromised: isSettled(machines[callee]) && isSettled(manager) && !node.isOutdated,
+            isEarly: manager.leader != nil && node.status.state == .ready && !node.isOutdated
                 && manager.dispatch?.session(of: node.id) == nil
         )
         tell(.requestCall(id, request), manager)

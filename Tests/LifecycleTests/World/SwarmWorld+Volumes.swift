@@ -202,6 +202,13 @@ extension SwarmWorld {
             {
                 // A backup knows only a home that the task has left since, and a cache may lose rows.
                 move(slot, to: copy, copies: false)
+            } else if checks.isQuiet, plan.hasOperators, slot.service == "cache",
+                problem.contains("has left"),
+                state.volumes.use(of: "files", by: slot)?.isHeld == true,
+                let place
+            {
+                // A move has given it a home that was lost before the task could start there.
+                move(slot, to: place, copies: false)
             } else if problem.contains("different nodes") || problem.contains("has left"), let place
             {
                 // It may be stuck for a volume that it can no longer get.

@@ -413,8 +413,9 @@ struct WorkWorld: ~Copyable {
             return .wired([PortConfig(target: 80, published: 30_000, mode: .host)])
         case .serve: served.insert(id)
         case .announce:
+            // Any container can end while its event is lost.
             let isAtGate = containers.values.contains {
-                $0.user == id && $0.isAtGate && $0.starts == 1
+                $0.user == id && $0.isRunning && $0.isAtGate && $0.starts == 1
             }
             check(!isAtGate, "\(id) is announced at its gate")
             announced.insert(id)
