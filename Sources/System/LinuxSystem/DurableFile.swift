@@ -84,7 +84,7 @@ package enum DurableFile {
     }
 
     /// Creates a directory, and those above it.
-    package static func makeDirectories(_ path: String, mode: mode_t = 0o700) throws(SystemError) {
+    package static func makeDirectories(_ path: String, mode: UInt32 = 0o700) throws(SystemError) {
         var made = path.hasPrefix("/") ? "/" : ""
         for part in path.split(separator: "/") {
             made += made.isEmpty || made.hasSuffix("/") ? part : "/" + part

@@ -61,8 +61,8 @@ extension ClusterState {
     /// What each manager lists after its own problems.
     package var problems: [Problem] {
         let ofServices = buildProblems.prefix(100) + volumeProblems.prefix(100)
-        let ofNetworks = NetworkRoom.all(in: self).compactMap(\.warning)
-        return Array(unmovedNodes.prefix(20)) + ofServices.map(\.problem) + ofNetworks.prefix(20)
+        let ofNetworks = Array(NetworkRoom.all(in: self).compactMap(\.warning).prefix(20))
+        return Array(unmovedNodes.prefix(20)) + ofServices.map(\.problem) + ofNetworks
             + encryptionProblems
     }
 
