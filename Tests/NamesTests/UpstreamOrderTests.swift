@@ -71,8 +71,8 @@ struct UpstreamOrderTests {
 
     @Test(
         "the answer is glibc's, and one in place of a silent or failing server lasts five seconds",
-        // 17 and 88 restart the first server, in 44 a probe of the third overtakes the second, and 737 needs a late probe.
-        arguments: Set(Seeds.of(UInt64(1)...1_000, atLeast: 10) + [17, 44, 88, 737]).sorted()
+        // 17, 88 and 2948 restart the first server, in 44 a probe of the third overtakes the second, and 737 needs a late probe.
+        arguments: Set(Seeds.of(UInt64(1)...1_000, atLeast: 10) + [17, 44, 88, 737, 2948]).sorted()
     )
     func generated(seed: UInt64) throws {
         var dice = SeededGenerator(seed: seed)
