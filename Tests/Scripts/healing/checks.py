@@ -190,6 +190,21 @@ def descriptors(machine: Machine) -> collections.Counter[str]:
     return kinds
 
 
+def megabytes(machine: Machine) -> int:
+    """The daemon's own memory."""
+    assert machine.daemon is not None
+    status = pathlib.Path(f"/proc/{machine.daemon.pid}/status").read_text()
+    return int(status.partition("RssAnon:")[2].split()[0]) >> 10
+
+
+def memory_levels_off(lab: Lab, rounds: list[list[int]]) -> None:
+    """No daemon's peak in the last third of the rounds is far above the highest one before; roles change and move."""
+    split = len(rounds) * 2 // 3
+    for machine, sizes in zip(lab.machines, zip(*rounds)):
+        earlier = max(max(row) for row in rounds[:split])
+        require(max(sizes[split:]) <= earlier * 1.25, f"the memory of {machine.name} keeps growing, in MB: {sizes}")
+
+
 def sockets(machine: Machine) -> list[str]:
     """The daemon's sockets with their addresses, in whichever namespace they are."""
     assert machine.daemon is not None

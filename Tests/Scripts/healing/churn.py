@@ -5,6 +5,7 @@ usage: churn.py EXECUTABLE MINUTES [SEED]
 
 In each round 5 to 7 faults begin within 35 s. A fault that lasts has to be on its node's list of problems. Two minutes
 after the last one, everything in checks.py has to hold. At the end all machines leave, and nothing may be left.
+The daemons' memory has to level off.
 Among the faults are links with delay and loss, slow disks and paused daemons.
 Long TCP connections on 80 networks and UDP senders go on all the time, and a pinned volume is written and moved.
 Local builds are deployed and pruned, a job runs each minute, and the managers serve a zone.
@@ -131,11 +132,15 @@ def main(waggle: str, minutes: float, seed: int) -> None:
         user = User(lab, random.Random(dice.random()))
         user.begin()
         heal(lab, user)
-        end, faults, times = time.monotonic() + 60 * minutes, [], []
+        end, faults, times, memory = time.monotonic() + 60 * minutes, [], [], []
         while time.monotonic() < end:
             faults += one_round(lab, user, dice)
             times.append(heal(lab, user))
-            print(f"round {len(times)} is right after {times[-1]:.0f} s", flush=True)
+            memory.append([checks.megabytes(machine) for machine in lab.machines])
+            print(f"round {len(times)} is right after {times[-1]:.0f} s; the daemons have {memory[-1]} MB", flush=True)
+        # In fewer rounds, the swarm is still filling.
+        if len(memory) >= 12:
+            checks.memory_levels_off(lab, memory)
         shortfalls.check(user.managers)
         heal(lab, user)
         change_roles(lab, user)

@@ -22,10 +22,12 @@ check "the stack is deployed" on 1 'docker stack deploy --detach=true -c /mnt/sh
 for n in 1 2; do eventually "node$n answers" answers "192.0.2.$n:8080"; done
 eventually "doctor finds nothing but the guests' missing upstream" on 1 '! waggle doctor | grep Fix | grep -v "upstream DNS"'
 
-check "ufw closes the data path on node2" on 2 'ufw allow 22/tcp && ufw allow 7946 && ufw allow 4789/udp && ufw --force enable'
-eventually "doctor names the port and the fix" on 1 'waggle doctor | grep "^node2: port 4788/udp .* Fix: ufw allow 4788/udp"'
-check "the fix is applied" on 2 'ufw allow 4788/udp'
-eventually "the fault is gone" on 1 '! waggle doctor | grep 4788'
+check "ufw is enabled on node2 without two of the ports" on 2 'ufw allow 22/tcp && ufw allow 7946/udp && ufw --force enable'
+eventually "doctor names the port and the fix" on 1 'waggle doctor | grep "^node2: port 7946/tcp .* Fix: ufw allow 7946/tcp"'
+check "the fix is applied" on 2 'ufw allow 7946/tcp'
+eventually "the fault is gone" on 1 '! waggle doctor | grep Fix | grep -v "upstream DNS"'
+# Both ends send from port 4788, so ufw takes the other one's packets for replies.
+for n in 1 2; do check "node$n answers although ufw has no rule for WireGuard" answers "192.0.2.$n:8080"; done
 
 check "a backup is made" on 1 'head -c 32 /dev/urandom > /etc/waggle/backup.key &&
     waggle backup swarm.backup --key-file /etc/waggle/backup.key'
