@@ -304,6 +304,14 @@ def failing_names(node):
 
 
 @case
+def drain_beside_target(node):
+    node.add("--name db --ip 192.0.2.21 --id address")
+    node.add("--name db --target db.example.org --id target")
+    assert "db still leads to 192.0.2.21" in node("endpoint drain address").stderr
+    assert node.ask("db").values == ["192.0.2.21"]
+
+
+@case
 def http_bodies(node):
     ends = []
 

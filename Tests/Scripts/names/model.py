@@ -95,7 +95,8 @@ def change(verb):
         one.is_drained = verb == "drain"
         if verb == "drain" and one.address:
             name = one.service or one.name
-            assert (f"{name} still leads" in note) == (one.address in expected(node, name)), note
+            is_answered = one.address in expected(node, name)
+            assert (f"{name} still leads" in note) == is_answered, (note, one, node("records").stdout)
 
     step.__name__ = verb
     return step

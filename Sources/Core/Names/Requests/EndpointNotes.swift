@@ -60,7 +60,10 @@ package struct EndpointNotes {
     package func drained(_ id: String, in registry: borrowing Registry) -> [String] {
         guard let endpoint = registry.endpoints[id] else { return [] }
         return endpoint.sharedNames.prefix(Self.listedMax).compactMap { name in
-            let others = registry.rivals(of: endpoint, for: name)
+            // Addresses win over a target, even if they are drained.
+            let others = registry.rivals(of: endpoint, for: name).filter {
+                endpoint.target != nil || $0.target == nil
+            }
             let best = others.map(\.condition).min() ?? endpoint.condition
             let copies = others.filter { $0.condition == best && $0.leads(like: endpoint) }
             let start = "\(name) still leads to \(endpoint.destination)"
@@ -71,7 +74,8 @@ package struct EndpointNotes {
             }
             let why =
                 others.isEmpty
-                ? "it has no other endpoint" : "its other endpoints are drained, failing or silent"
+                ? "no other endpoint can take its place"
+                : "its other endpoints are drained, failing or silent"
             return "\(start), because \(why); 'waggle endpoint rm \(id.asArgument)' takes it out"
         }
     }
