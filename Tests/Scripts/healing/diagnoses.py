@@ -34,6 +34,10 @@ def is_planted(finding: dict[str, str], faults: list[Fault], since: float) -> bo
     """Whether a fault explains a finding of a doctor that began at `since`."""
     if re.search("gets no packets|cannot connect to", finding["problem"]):
         return any(fault.action.__name__ in CLOSING and fault.was_active(since) for fault in faults)
+    # A leader with a slow disk hands over, and a worker has none for that moment.
+    if "the swarm has no leader" in finding["problem"] and finding["check"] == "managerPort":
+        if any(fault.action.__name__ == "slow_disk" and fault.was_active(since) for fault in faults):
+            return True
     aftermath = AFTERMATH_SECONDS + (PROOF_SECONDS if finding["check"] == "service" else 0)
     if ending := re.match(r"(\S+): 1 task keeps ending", finding["problem"]):
         hit = [name for moment, name in VICTIMS if moment >= since - aftermath and name.startswith(f"{ending[1]}.")]
