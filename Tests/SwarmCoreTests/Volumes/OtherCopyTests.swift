@@ -169,6 +169,23 @@ final class OtherCopyTests {
         #expect(try runners(db, after: 60) == [back] && cluster.listed == "")
     }
 
+    @Test("a node that leaves before it has created a second volume needs no command either")
+    func plannedVolume() throws {
+        let (db, home) = try startDatabase()
+        try cluster.update(db) { spec in
+            spec.editContainer {
+                ($0.image, $0.mounts) = ("db:stuck", $0.mounts + $0.mounts)
+                ($0.mounts[1].source, $0.mounts[1].target) = ("dumps", "/dumps")
+            }
+        }
+        try survey()
+        #expect(cluster.state.volumes["dumps", home]?.stage == .planned)
+        try remove(home)
+        let back = try join("back", as: "origin", with: disks[home])
+        try survey(seconds: 60)
+        #expect(cluster.state.tasks(of: db).filter { $0.desired == .running }.map(\.node) == [back])
+    }
+
     @Test(
         "data that joins later is listed until the operator chooses",
         arguments: ["single", "replicas", "global"],

@@ -42,6 +42,7 @@ extension ClusterState {
             guard isReplaced || nodes[former.node]?.value.status.state == .down else { return }
             let ownData = known.flatMap { isOfOtherMachine($0) ? nil : $0.mark.data }
             rekey(former, to: node, stamp)
+            if found.mark != nil { rekeyPlanned(beside: former, to: node, stamp) }
             point(
                 volumes.uses(of: report.name, on: node).filter { $0.data == ownData },
                 at: record(of: report.name, on: node)
@@ -56,6 +57,22 @@ extension ClusterState {
             return write(record, stamp)
         }
         compare(record, with: found, stamp)
+    }
+
+    /// Gives a machine that has joined again the volumes that it had not created when it left.
+    ///
+    /// It cannot report these, so their tasks would wait for its former id for good.
+    private mutating func rekeyPlanned(beside former: VolumeRecord, to node: NodeID, _ stamp: Stamp)
+    {
+        guard rulesVersion >= .keptData else { return }
+        for record in volumes.allRecords
+        where (record.node, record.hostname) == (former.node, former.hostname)
+            && record.name.isVolumeName && record.stage == .planned
+            && record.mark.generation == 0 && volumes[record.name, node] == nil
+            && volumes.move(of: record.name, on: former.node) == nil
+        {
+            rekey(record, to: node, stamp)
+        }
     }
 
     private mutating func compare(_ known: VolumeRecord, with found: VolumeSighting, _ stamp: Stamp)

@@ -152,12 +152,19 @@ struct DataPlacer {
     }
 
     private func split(_ needs: [DataNeed], _ task: Shared<SwarmTask>, _ turn: Turn) -> Verdict {
+        func isGone(_ need: DataNeed) -> Bool {
+            turn.state.node(need.places[0]) == nil
+                && !turn.state.expectedNodes.contains { $0.id == need.places[0] }
+        }
         let places = needs.map {
             "\($0.mount.name) on \(turn.state.record(of: $0.mount.name, on: $0.places[0]).hostname)"
+                + (isGone($0) ? " before it left the swarm" : "")
         }
+        // Nothing can be copied from a node that has left.
+        let option = needs.contains(where: isGone) ? "--no-copy " : ""
         return .wait(
             .waitsForHome,
-            "its volumes are on different nodes: \(places.joined(separator: ", "))\(OperatorDecision.scatteredVolumes)'waggle volume move \(turn.state.name(of: task.value.serviceSlot)) NODE'"
+            "its volumes are on different nodes: \(places.joined(separator: ", "))\(OperatorDecision.scatteredVolumes)'waggle volume move \(option)\(turn.state.name(of: task.value.serviceSlot)) NODE'"
         )
     }
 
