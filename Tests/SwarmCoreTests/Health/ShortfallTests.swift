@@ -252,6 +252,20 @@ final class ShortfallTests {
         try expectNone(for: 70)
     }
 
+    @Test("a drained node does not hide that another task's data has left", arguments: [0, 1])
+    func removedBesideDrained(removed: Int) throws {
+        let db = try cluster.makeDatabase(replicas: 2, label: "pinned")
+        let homes = try cluster.nodes(db)
+        try #require(Set(homes).count == 2)
+        try cluster.update(homes[1 - removed]) { $0.availability = .drain }
+        try expectNone(for: 12)
+        cluster.agents.away.insert(homes[removed])
+        try cluster.apply(.removeNode(homes[removed], isForced: true, blacklistUntil: .zero))
+        try cluster.pass(seconds: 12)
+        #expect(listed.map(\.kind) == [.data])
+        #expect(listed.first?.cause.contains("has left the swarm") == true)
+    }
+
     private func makeBackup(_ change: (inout ServiceSpec) -> Void = { _ in }) throws -> ServiceID {
         try cluster.makeDatabase("dump", label: "pinned") { spec in
             spec.mode = .replicatedJob(concurrentMax: 1, completions: 1)

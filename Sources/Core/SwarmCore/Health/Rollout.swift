@@ -81,7 +81,7 @@ extension Rollout {
             hasEndedElsewhere ? $0.status.isOver : $0.presence == .expected
         }
         self = Self.progress(of: slots, in: status, at: time)
-        if phase == .waiting, let decision = status.awaitedDecision(at: time) {
+        if phase == .waiting, let decision = status.awaitedDecisions(at: time).first {
             self = Rollout(
                 phase: .failed,
                 detail: [decision.detail, decision.fix].compactMap(\.self).joined(separator: "; ")
@@ -205,33 +205,34 @@ extension ServiceStatus {
     }
 
     /// What its tasks wait for that only the operator can change; the detail or the fix has the command.
-    func awaitedDecision(at time: Timestamp) -> Trouble? {
+    func awaitedDecisions(at time: Timestamp) -> [Trouble] {
         guard max(changedAt, service.meta.updatedAt).advanced(by: Self.reactionTime) <= time else {
-            return nil
+            return []
         }
-        let nodes = state.allNodes
+        var decisions: [Trouble] = []
         let isUnfit =
             slots.isEmpty && isByNode || slots.contains { $0.status == .waiting(.placement) }
-        if isUnfit, nodes.allSatisfy({ $0.description != nil && !placement.fits($0) }) {
-            return Trouble(
-                .unplaced,
-                slots.lazy.compactMap(reason).first?.text ?? "no node fits its constraints",
-                fix:
-                    "correct its constraints, or label a node with 'docker node update --label-add KEY=VALUE NODE'"
+        if isUnfit, state.allNodes.allSatisfy({ $0.description != nil && !placement.fits($0) }) {
+            decisions.append(
+                Trouble(
+                    .unplaced,
+                    slots.lazy.compactMap(reason).first?.text ?? "no node fits its constraints",
+                    fix:
+                        "correct its constraints, or label a node with 'docker node update --label-add KEY=VALUE NODE'"
+                )
             )
         }
+        lazy var stopNotice = Dependencies(state).awaited(by: service, for: .newVersion)
+            .flatMap { state.service(named: $0.name)?.stopNotice }
         for slot in slots where slot.since.advanced(by: Self.reactionTime) <= time {
             if slot.status == .waiting(.data), let reason = reason(of: slot), reason.needsOperator {
-                return Trouble(.data, reason.text)
+                decisions.append(Trouble(.data, reason.text))
             }
-            if slot.status == .waiting(.order),
-                let name = Dependencies(state).awaited(by: service, for: .newVersion)?.name,
-                let notice = state.service(named: name)?.stopNotice
-            {
-                return Trouble(.order, notice)
+            if slot.status == .waiting(.order), let notice = stopNotice {
+                decisions.append(Trouble(.order, notice))
             }
         }
-        return nil
+        return decisions
     }
 }
 

@@ -32,11 +32,12 @@ extension Shortfalls {
 
     /// Waiting cannot end this, so it does not wait for the minute, also in a stack.
     private func awaitedData(of status: ServiceStatus) -> Lack? {
-        guard let decision = status.awaitedDecision(at: time), decision.kind == .data,
+        let decision = status.awaitedDecisions(at: time).first {
             // A drain may be brief.
-            decision.detail.firstRange(of: OperatorDecision.drainedNode.rawValue) == nil
-        else { return nil }
-        return Lack("a task cannot start", decision)
+            $0.kind == .data
+                && $0.detail.firstRange(of: OperatorDecision.drainedNode.rawValue) == nil
+        }
+        return decision.map { Lack("a task cannot start", $0) }
     }
 
     private func repeatedFailures(of status: ServiceStatus) -> [Lack] {
@@ -121,7 +122,7 @@ extension Shortfalls {
             )
         }
         guard rollout.phase == .failed else { return nil }
-        if let decision = status.awaitedDecision(at: time) {
+        if let decision = status.awaitedDecisions(at: time).first {
             return Lack("it cannot start", decision)
         }
         return Lack(
