@@ -14,7 +14,19 @@ package struct VolumeReport: Hashable, Sendable {
 
 /// How the records follow the disks.
 extension ClusterState {
-    mutating func take(_ report: VolumeReport, from node: NodeID, _ stamp: Stamp) {
+    mutating func take(_ reports: [VolumeReport], from node: NodeID, _ stamp: Stamp) {
+        var formerIDs: Set<NodeID> = []
+        for report in reports { take(report, from: node, &formerIDs, stamp) }
+        if !formerIDs.isEmpty { rekeyPlanned(of: formerIDs, to: node, stamp) }
+    }
+
+    /// `formerIDs`: gets the id that a mark proves the node's machine to have had.
+    private mutating func take(
+        _ report: VolumeReport,
+        from node: NodeID,
+        _ formerIDs: inout Set<NodeID>,
+        _ stamp: Stamp
+    ) {
         if let found = report.found, found.isFolder == true, take(folder: found, from: node, stamp)
         {
             return
@@ -42,7 +54,7 @@ extension ClusterState {
             guard isReplaced || nodes[former.node]?.value.status.state == .down else { return }
             let ownData = known.flatMap { isOfOtherMachine($0) ? nil : $0.mark.data }
             rekey(former, to: node, stamp)
-            if found.mark != nil { rekeyPlanned(beside: former, to: node, stamp) }
+            if found.mark != nil { formerIDs.insert(former.node) }
             point(
                 volumes.uses(of: report.name, on: node).filter { $0.data == ownData },
                 at: record(of: report.name, on: node)
@@ -62,14 +74,13 @@ extension ClusterState {
     /// Gives a machine that has joined again the volumes that it had not created when it left.
     ///
     /// It cannot report these, so their tasks would wait for its former id for good.
-    private mutating func rekeyPlanned(beside former: VolumeRecord, to node: NodeID, _ stamp: Stamp)
-    {
+    private mutating func rekeyPlanned(of formerIDs: Set<NodeID>, to node: NodeID, _ stamp: Stamp) {
         guard rulesVersion >= .keptData else { return }
         for record in volumes.allRecords
-        where (record.node, record.hostname) == (former.node, former.hostname)
+        where formerIDs.contains(record.node) && record.hostname == hostname(of: node)
             && record.name.isVolumeName && record.stage == .planned
             && record.mark.generation == 0 && volumes[record.name, node] == nil
-            && volumes.move(of: record.name, on: former.node) == nil
+            && volumes.move(of: record.name, on: record.node) == nil
         {
             rekey(record, to: node, stamp)
         }

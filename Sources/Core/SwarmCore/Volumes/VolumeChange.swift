@@ -74,7 +74,7 @@ extension ClusterState {
             setDefault(isPinned: change.step == .pinByDefault, stamp)
         case .report:
             guard nodes[change.node] != nil else { throw .missing("node", change.node) }
-            for report in change.reports { take(report, from: change.node, stamp) }
+            take(change.reports, from: change.node, stamp)
             noteAlive(change.node, after: change.time, stamp)
         case .surveyed:
             volumes.common.surveyedAt = max(volumes.common.surveyedAt, change.time)

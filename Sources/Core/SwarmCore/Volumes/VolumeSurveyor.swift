@@ -217,7 +217,7 @@ package struct VolumeSurveyor: Engine, Sendable {
             }
             let report = VolumeReport(name, asked: asked[name], found: found[name])
             trial.changes = []
-            trial.take(report, from: node, Stamp(version: state.applied, time: .zero))
+            trial.take([report], from: node, Stamp(version: state.applied, time: .zero))
             if !trial.changes.isEmpty { change.reports.append(report) }
         }
         change.time = reporters[node]?.asked.namesake ?? .zero
