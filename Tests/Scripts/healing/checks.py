@@ -198,11 +198,11 @@ def megabytes(machine: Machine) -> int:
 
 
 def memory_levels_off(lab: Lab, rounds: list[list[int]]) -> None:
-    """No daemon's peak in the last third of the rounds is far above the highest one before; roles change and move."""
+    """No daemon's peak in the last third of the rounds is far above its own peak before."""
     split = len(rounds) * 2 // 3
     for machine, sizes in zip(lab.machines, zip(*rounds)):
-        earlier = max(max(row) for row in rounds[:split])
-        require(max(sizes[split:]) <= earlier * 1.25, f"the memory of {machine.name} keeps growing, in MB: {sizes}")
+        is_level = max(sizes[split:]) <= max(sizes[:split]) * 1.25
+        require(is_level, f"the memory of {machine.name} keeps growing, in MB: {sizes}")
 
 
 def sockets(machine: Machine) -> list[str]:

@@ -5,7 +5,7 @@ usage: churn.py EXECUTABLE MINUTES [SEED]
 
 In each round 5 to 7 faults begin within 35 s. A fault that lasts has to be on its node's list of problems. Two minutes
 after the last one, everything in checks.py has to hold. At the end all machines leave, and nothing may be left.
-The daemons' memory has to level off.
+In a run of an hour or more, one manager's daemon is never ended, and each daemon's memory has to level off.
 Among the faults are links with delay and loss, slow disks and paused daemons.
 Long TCP connections on 80 networks and UDP senders go on all the time, and a pinned volume is written and moved.
 Local builds are deployed and pruned, a job runs each minute, and the managers serve a zone.
@@ -31,16 +31,19 @@ import diagnoses
 import shortfalls
 import zone
 from faults import Fault, allow_slow_disks
-from machines import TASK, Failure, Lab, laboratory, until
+from machines import TASK, Failure, Lab, Machine, laboratory, until
 from workload import User
 
 ROUND_SECONDS = 35
 HEALING_SECONDS = 120
+# In a shorter run, the swarm is still filling, and a daemon may not have had each of its roles.
+LONG_MINUTES = 60
 
 
-def one_round(lab: Lab, user: User, dice: random.Random) -> list[Fault]:
-    """Runs the user's commands until the last fault is over."""
-    faults = [Fault(dice.choice(lab.machines), dice) for _ in range(dice.randint(5, 7))]
+def one_round(lab: Lab, user: User, dice: random.Random, lasting: Machine | None) -> list[Fault]:
+    """Runs the user's commands until the last fault is over. No fault ends the daemon of `lasting`."""
+    victims = dice.choices(lab.machines, k=dice.randint(5, 7))
+    faults = [Fault(victim, dice, may_end_daemon=victim is not lasting) for victim in victims]
     delays = sorted(dice.uniform(0, ROUND_SECONDS) for _ in faults)
 
     def strike(fault: Fault, delay: float) -> None:
@@ -133,13 +136,14 @@ def main(waggle: str, minutes: float, seed: int) -> None:
         user.begin()
         heal(lab, user)
         end, faults, times, memory = time.monotonic() + 60 * minutes, [], [], []
+        # A restart would hide a slow leak.
+        lasting = user.managers[0] if minutes >= LONG_MINUTES else None
         while time.monotonic() < end:
-            faults += one_round(lab, user, dice)
+            faults += one_round(lab, user, dice, lasting)
             times.append(heal(lab, user))
             memory.append([checks.megabytes(machine) for machine in lab.machines])
             print(f"round {len(times)} is right after {times[-1]:.0f} s; the daemons have {memory[-1]} MB", flush=True)
-        # In fewer rounds, the swarm is still filling.
-        if len(memory) >= 12:
+        if lasting:
             checks.memory_levels_off(lab, memory)
         shortfalls.check(user.managers)
         heal(lab, user)

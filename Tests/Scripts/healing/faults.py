@@ -20,10 +20,11 @@ VICTIMS: list[tuple[float, str]] = []
 class Fault:
     """One fault on one machine."""
 
-    def __init__(self, machine: Machine, dice: random.Random) -> None:
+    def __init__(self, machine: Machine, dice: random.Random, may_end_daemon: bool = True) -> None:
         self.machine = machine
         self.dice = random.Random(dice.random())
-        self.action: Callable[[Fault], None] = dice.choice(KINDS)
+        kinds = [kind for kind in KINDS if may_end_daemon or kind not in (restart, kill, power_cut)]
+        self.action: Callable[[Fault], None] = dice.choice(kinds)
         self.seconds = dice.choice([1, 4, 8, LASTING])
         if self.action in (distance, slow_disk):
             # These are conditions that a swarm has to live with, so they last while faults strike other machines.
