@@ -186,6 +186,52 @@ final class OtherCopyTests {
         #expect(cluster.state.tasks(of: db).filter { $0.desired == .running }.map(\.node) == [back])
     }
 
+    @Test("without any mark, a namesake may be another machine, so the operator chooses")
+    func onlyPlannedVolume() throws {
+        let home = try join("home", as: "origin", with: nil)
+        let db = try cluster.makeDatabase(label: "pinned") { spec in
+            spec.constrain("node.hostname==origin")
+            spec.editContainer { $0.image = "db:stuck" }
+        }
+        try cluster.pass()
+        try #require(cluster.state.volumes["data", home]?.stage == .planned)
+        try remove(home)
+        let back = try join("back", as: "origin", with: nil)
+        #expect(try runners(db) == [] && cluster.problems(db).contains("move --no-copy db.1 NODE"))
+        try cluster.change(.choose, to: back)
+        try survey()
+        #expect(cluster.state.tasks(of: db).filter { $0.desired == .running }.map(\.node) == [back])
+    }
+
+    @Test("a task with one of its volumes on a node that has left starts by the printed command")
+    func scatteredAndGone() throws {
+        let db = try cluster.makeDatabase(label: "pinned")
+        let home = try cluster.nodes(db)[0]
+        let other = try join("other", as: "other", with: nil)
+        let dump = try cluster.makeDatabase("dump", label: "pinned") { spec in
+            spec.constrain("node.hostname==other")
+            spec.editContainer { ($0.mounts[0].source, $0.arguments) = ("dumps", ["dump"]) }
+        }
+        #expect(try cluster.nodes(dump) == [other])
+        try remove(other)
+        try cluster.update(db) { spec in
+            spec.editContainer {
+                $0.mounts += $0.mounts
+                ($0.mounts[1].source, $0.mounts[1].target) = ("dumps", "/dumps")
+            }
+        }
+        try cluster.pass(seconds: 40)
+        #expect(
+            cluster.problems(db).contains(
+                "dumps on other before it left the swarm; bring them together with 'waggle volume move --no-copy db.1 NODE'"
+            )
+        )
+        try cluster.change(.choose, to: home)
+        let running = try cluster.runners(db, after: 40)
+        #expect(running.map(\.node) == [home], "\(cluster.problems(db))")
+        #expect(running.first?.volumes.map(\.name) == ["data", "dumps"], "\(cluster.problems(db))")
+    }
+
     @Test(
         "data that joins later is listed until the operator chooses",
         arguments: ["single", "replicas", "global"],
