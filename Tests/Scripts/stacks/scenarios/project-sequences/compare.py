@@ -231,7 +231,9 @@ class Series:
 
     def compare_files(self, name, earlier, runs):
         count, node = counters["waggle", name]
-        if earlier and name not in self.recreated and node == earlier[1]:
+        if name == "migrate":
+            expect(count == 1, f"property 5: a run of the job {name} has the files of {count - 1} earlier ones")
+        elif earlier and name not in self.recreated and node == earlier[1]:
             expect(count == earlier[0] + runs, f"property 5: {name} has counted {count} after {earlier[0]}")
         self.recreated.discard(name)
         log = run(["docker", "logs", f"shop-{name}-1"], "1/waggle.sock").stdout.split("\n")[-count - 1 : -1]
