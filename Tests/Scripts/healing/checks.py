@@ -197,12 +197,12 @@ def megabytes(machine: Machine) -> int:
     return int(status.partition("RssAnon:")[2].split()[0]) >> 10
 
 
-def memory_levels_off(lab: Lab, rounds: list[list[int]]) -> None:
-    """No daemon's peak in the last third of the rounds is far above its own peak before."""
+def memory_levels_off(lab: Lab, rounds: list[list[int]], has_had_all_roles: bool) -> None:
+    """No daemon's peak in the last third of the rounds is far above the highest one before, or above its own."""
     split = len(rounds) * 2 // 3
     for machine, sizes in zip(lab.machines, zip(*rounds)):
-        is_level = max(sizes[split:]) <= max(sizes[:split]) * 1.25
-        require(is_level, f"the memory of {machine.name} keeps growing, in MB: {sizes}")
+        earlier = max(sizes[:split]) if has_had_all_roles else max(map(max, rounds[:split]))
+        require(max(sizes[split:]) <= earlier * 1.25, f"the memory of {machine.name} keeps growing, in MB: {sizes}")
 
 
 def sockets(machine: Machine) -> list[str]:

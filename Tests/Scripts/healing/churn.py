@@ -5,7 +5,7 @@ usage: churn.py EXECUTABLE MINUTES [SEED]
 
 In each round 5 to 7 faults begin within 35 s. A fault that lasts has to be on its node's list of problems. Two minutes
 after the last one, everything in checks.py has to hold. At the end all machines leave, and nothing may be left.
-In a run of an hour or more, one manager's daemon is never ended, and each daemon's memory has to level off.
+The daemons' memory has to level off. In a run of an hour or more, one manager's daemon is never ended.
 Among the faults are links with delay and loss, slow disks and paused daemons.
 Long TCP connections on 80 networks and UDP senders go on all the time, and a pinned volume is written and moved.
 Local builds are deployed and pruned, a job runs each minute, and the managers serve a zone.
@@ -36,7 +36,7 @@ from workload import User
 
 ROUND_SECONDS = 35
 HEALING_SECONDS = 120
-# In a shorter run, the swarm is still filling, and a daemon may not have had each of its roles.
+# In a shorter run, a daemon may not have had each of its roles.
 LONG_MINUTES = 60
 
 
@@ -143,8 +143,9 @@ def main(waggle: str, minutes: float, seed: int) -> None:
             times.append(heal(lab, user))
             memory.append([checks.megabytes(machine) for machine in lab.machines])
             print(f"round {len(times)} is right after {times[-1]:.0f} s; the daemons have {memory[-1]} MB", flush=True)
-        if lasting:
-            checks.memory_levels_off(lab, memory)
+        # In fewer rounds, the swarm is still filling.
+        if len(memory) >= 12:
+            checks.memory_levels_off(lab, memory, has_had_all_roles=minutes >= LONG_MINUTES)
         shortfalls.check(user.managers)
         heal(lab, user)
         change_roles(lab, user)
