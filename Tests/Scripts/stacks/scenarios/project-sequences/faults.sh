@@ -55,7 +55,8 @@ take() {
         crash) { processes 2 "$name" && processes 3 "$name"; } | xargs -r kill -KILL ;;
         # Compose leaves an unhealthy container alone, and so does Waggle with one that has never been healthy.
         sick) ! runs app || { eventually "it is healthy" is_healthy && docker exec kept-app-1 sh -c 'echo > /sick' && compose restart app; } ;;
-        signal) ! runs "$name" || { docker kill -s USR1 "kept-$name-1" && compose kill -s USR1 "$name"; } ;;
+        # dockerd takes any signal of `kill` for a stop by hand, and would not start the container after a reboot (moby#41302).
+        signal) ! runs "$name" || { docker kill -s USR1 "kept-$name-1" && kill -USR1 "$(processes 3 "$name")"; } ;;
         stop | start | restart) waggle_on 1 project "$1" -p kept "$name" && compose "$1" "$name" ;;
         deploy) waggle_on 1 deploy -f "$file" && compose up -d ;;
         daemon) kill_daemon 2 && start_daemon 2 && eventually "node2 is back" is_back ;;
