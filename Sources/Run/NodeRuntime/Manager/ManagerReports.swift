@@ -14,7 +14,7 @@ struct ManagerReports {
     private static let slowSyncPause: UInt64 = 60_000
 
     private var told: Set<String> = []
-    private var leader: (id: RaftID, term: Term)?
+    private var leader: (id: RaftID, term: Term, name: String)?
     private var slowSyncs = (count: 0, quietUntil: Moment.zero)
 
     mutating func tell(of manager: SwarmManager, in phase: NodeLifecycle.Phase, _ logger: Logger) {
@@ -37,13 +37,13 @@ struct ManagerReports {
             let why = status.leaderLoss?.words ?? "this manager was started again"
             logger.info(
                 "manager is no longer the leader",
-                metadata: ["manager": "\(manager.name(old.id))", "why": "\(why)"]
+                metadata: ["manager": "\(old.name)", "why": "\(why)"]
             )
         }
         // The name is not known until this manager has the state, and the leader has described itself.
         guard leader == nil, let new = status.leader, manager.hasState, manager.name(new) != ""
         else { return }
-        leader = (new, status.term)
+        leader = (new, status.term, manager.name(new))
         logger.info("manager is the leader", metadata: ["manager": "\(manager.name(new))"])
     }
 

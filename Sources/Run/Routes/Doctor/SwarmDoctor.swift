@@ -51,10 +51,11 @@ package struct SwarmDoctor: Sendable {
             .sorted { ($0.shownName, $0.id) < ($1.shownName, $1.id) }
         let canCall = !state.hasOutdatedRules
         async let silent = Self.silentNameServers(in: state)
-        var diagnosis =
+        let examined =
             canCall
             ? await examine(nodes, state, manager)
             : await alone(node, why: "a manager runs an older Waggle")
+        guard var diagnosis = examined else { return await report() }
         diagnosis.noteEncryption(in: state)
         // A manager that has failed, or cannot open the address, is reported already.
         let absent = diagnosis.findings.filter { $0.check == .node }.map(\.node)
@@ -161,11 +162,15 @@ package struct SwarmDoctor: Sendable {
 
     // MARK: The swarm
 
+    /// Nil if this node has lost its role or its leader meanwhile, so that its failed calls say nothing about the others.
     private func examine(
         _ nodes: [SwarmCore.Node],
         _ state: ClusterState,
         _ manager: SwarmManager
-    ) async -> Diagnosis {
+    ) async -> Diagnosis? {
+        func canStillCall() async -> Bool {
+            await manager.current(isWriting: true) != nil && manager === swarm.manager
+        }
         let own = nodes.firstIndex { $0.id == manager.node } ?? 0
         func diagnosis(_ all: [ExaminedNode]) -> Diagnosis {
             Diagnosis(
@@ -181,6 +186,7 @@ package struct SwarmDoctor: Sendable {
         var all = await round(nodes, calling: nodes.map(\.takesCalls), own: own, manager)
         let first = diagnosis(all)
         guard first.needsConfirmation else { return first }
+        guard await canStillCall() else { return nil }
         let again = await round(
             nodes,
             calling: all.indices.map {
@@ -189,6 +195,7 @@ package struct SwarmDoctor: Sendable {
             own: own,
             manager
         )
+        guard await canStillCall() else { return nil }
         for place in all.indices { all[place].confirm(by: again[place]) }
         var confirmed = diagnosis(all)
         confirmed.addUnconfirmed(of: first)
