@@ -22,6 +22,23 @@ struct ManagerTests {
         #expect(due == commands.map { $0 == .raiseRules(.newest) })
     }
 
+    @Test("changes stay until the watchers have taken them, and go with the next entry")
+    func release() throws {
+        let commands = try Founding(.init(address: "192.0.2.1:2377"), at: 1_800_000_000).commands
+        var machine = ClusterMachine()
+        for (index, command) in zip(1..., commands.prefix(2)) {
+            _ = try machine.apply(CommandBatch([command], at: .zero).wireBytes, at: UInt64(index))
+        }
+        #expect(machine.store.changes(after: .zero) != .tooFarBehind)
+        machine.releaseChanges()
+        _ = try machine.apply(
+            CommandBatch(Array(commands.dropFirst(2)), at: .zero).wireBytes,
+            at: 3
+        )
+        #expect(machine.store.changes(after: Version(1)) == .tooFarBehind)
+        #expect(machine.store.changes(after: Version(2)) != .tooFarBehind)
+    }
+
     /// A command of kind 999, which no build knows.
     private static let unknown: [UInt8] = [0x08, 0xe7, 0x07]
 

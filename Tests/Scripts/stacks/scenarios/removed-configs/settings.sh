@@ -1,0 +1,2 @@
+# shellcheck shell=bash
+export machines=1
