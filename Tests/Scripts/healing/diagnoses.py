@@ -39,6 +39,11 @@ def is_planted(finding: dict[str, str], faults: list[Fault], since: float) -> bo
     if "the swarm has no leader" in finding["problem"] and finding["check"] == "managerPort":
         if any(fault.action.__name__ == "slow_disk" and fault.was_active(since) for fault in faults):
             return True
+    # A node syncs its tasks as it starts them, so a few slow syncs keep a container at its gate for 10 s.
+    if finding["problem"].endswith("waits for its networks"):
+        slow = [fault for fault in faults if fault.action.__name__ == "slow_disk" and fault.was_active(since)]
+        if any(fault.machine.name == finding["node"] for fault in slow):
+            return True
     aftermath = AFTERMATH_SECONDS + (PROOF_SECONDS if finding["check"] == "service" else 0)
     if ending := re.match(r"(\S+): 1 task keeps ending", finding["problem"]):
         hit = [(moment, name) for moment, name in VICTIMS if name.startswith(f"{ending[1]}.")]
