@@ -29,11 +29,16 @@ stays() {
     check "no task was replaced" prints "^$global\$" tasks
 }
 
+# Sets `old` to the leader, and `other` to another manager. After a slow disk or a cut, one may be handing over.
+choose_managers() {
+    eventually "a manager leads" leader
+    old=$(grep -x '[0-9]' "$work/output") other=1
+    [ "$old" != 1 ] || other=3
+}
+
 # Kills the leader's daemon and starts it again: changes_leader WHAT
 changes_leader() {
-    local old other=1
-    old=$(leader)
-    [ "$old" != 1 ] || other=3
+    choose_managers
     restart_manager "$old"
     check "$1: a change right after the leader's restart is stored" write "$other" "restart-$SECONDS"
     eventually "all nodes are ready again" all_ready
@@ -66,8 +71,7 @@ check "and none has missed its heartbeats for that" diff <(echo "$before") <(ver
 check "these services are removed" docker service rm busy1 busy2 busy3
 changes_leader "with loss and slow disks"
 
-old=$(leader) other=1
-[ "$old" != 1 ] || other=3
+choose_managers
 begun=$SECONDS
 delay "$old" 75 15 100
 eventually "a leader that is cut off is replaced" not prints "^$old\$|^\$" eval "leader $other || true"
@@ -76,8 +80,7 @@ delay "$old" 75 15 2.5
 rm "$work/slow"
 eventually "it returns" all_ready
 
-old=$(leader) other=1
-[ "$old" != 1 ] || other=3
+choose_managers
 downs=$(grep -c 'node is down' "$work/$old/log" || true)
 kill -STOP "${daemons[old]}"
 check "while the leader is paused, a change is stored" write "$other" paused
