@@ -55,12 +55,12 @@ struct LifecycleTests {
                 Tool.python, Repository.fixture("get.py"), node.socket,
                 "/waggle/v1/status?watch=\(index)",
             ]
-            let sockets = await ProcessView.sockets(of: try node.pid).count
+            let sockets = await ProcessView.sockets(of: try node.pid)
             try await withBackground(crowd) { crowd in
                 try await withBackground(watcher) { watcher in
                     #expect(await eventually { crowd.output.contains("connected") })
                     let isWaiting = try await eventually {
-                        await ProcessView.sockets(of: try node.pid).count == sockets + 5
+                        await ProcessView.sockets(of: try node.pid).subtracting(sockets).count == 5
                     }
                     #expect(isWaiting && watcher.isRunning)
                     let status = try await node.end(signal)

@@ -207,11 +207,11 @@ struct LookingTests {
         try await withNode { node in
             let index = try await node.json("status")["index"].number
             let status = "/waggle/v1/status"
-            let sockets = await ProcessView.sockets(of: try node.pid).count
+            let sockets = await ProcessView.sockets(of: try node.pid)
             let waiting = Self.get(node.socket, "\(status)?watch=\(index)")
             try await withBackground(waiting) { watcher in
                 let isWaiting = try await eventually {
-                    await ProcessView.sockets(of: try node.pid).count == sockets + 1
+                    await ProcessView.sockets(of: try node.pid).subtracting(sockets).count == 1
                 }
                 #expect(isWaiting && watcher.isRunning)
                 try await node.require("network attach news")
