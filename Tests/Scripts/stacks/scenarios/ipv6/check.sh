@@ -59,7 +59,9 @@ at 2 ip address delete "${data_address[@]}"
 at 2 ip address add "${data_address[@]}"
 waggle_on 1 doctor &> "$work/tentative" || true
 check "an address that is not usable yet is no closed port" not grep 'gets no packets' "$work/tentative"
-check "the doctor names that address" grep 'cannot send from its address 2001:db8::22' "$work/tentative"
+# If node2 has looked while the address was gone, it says that until its next look.
+eventually "the doctor names that address" prints 'cannot send from its address 2001:db8::22' eval 'waggle_on 1 doctor 2>&1 || true'
+check "and still no closed port" not grep 'gets no packets' <<< "$(< "$work/output")"
 at 2 ip address delete "${data_address[@]}"
 at 2 ip address add "${data_address[@]}" nodad
 eventually "the overlay works again" fetch web1 web2.plain
