@@ -7,7 +7,7 @@ interrupt() {
     waggle_on 2 doctor --json > "$work/report" &
     local doctor=$!
     sleep 0.7
-    "$@" && kill -0 "$doctor" || return
+    "$@" || return
     wait "$doctor" || true
 }
 findings_are() { prints "^$1\$" jq -r '[.findings[] | select(.check != "upstreams") | .node + ":" + .check] | join(" ")' "$work/report"; }
@@ -18,9 +18,14 @@ promote() {
 }
 
 check "a silent upstream makes each examination slow" nft 'table inet slow { chain in { type filter hook input priority 0; udp dport 53 drop; }; }'
-promote
-check "it is demoted meanwhile" interrupt docker node demote node2
-check "node1 is not blamed" findings_are ''
+# On a busy machine, the reports may arrive before the demotion does.
+for _ in 1 2 3 4 5 6; do
+    promote
+    check "it is demoted meanwhile" interrupt docker node demote node2
+    check "node1 is not blamed" findings_are ''
+    eventually "node2 is a worker" refuses 'not a swarm manager' on 2 node ls
+    ! grep -q 'only a manager' "$work/report" || break
+done
 check "the report says what is unknown" grep 'only a manager can examine them' "$work/report"
 promote
 check "its log has the leader's name, and no number" not grep -E ' manager=[0-9]' "$work/2/log"
