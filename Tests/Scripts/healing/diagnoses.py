@@ -1,6 +1,5 @@
 """Asks the doctor while faults happen; it may name only causes that were planted."""
 
-import itertools
 import re
 import time
 from typing import Any
@@ -46,11 +45,10 @@ def is_planted(finding: dict[str, str], faults: list[Fault], since: float) -> bo
             return True
     aftermath = AFTERMATH_SECONDS + (PROOF_SECONDS if finding["check"] == "service" else 0)
     if ending := re.match(r"(\S+): 1 task keeps ending", finding["problem"]):
-        hit = [(moment, name) for moment, name in VICTIMS if name.startswith(f"{ending[1]}.")]
-        # One end does not explain it, but a second one does, before the replica's next task has proved itself.
-        for (first, name), (second, again) in itertools.combinations(hit, 2):
-            if name == again and second >= since - aftermath and second - first <= aftermath:
-                return True
+        hit = [name for moment, name in VICTIMS if moment >= since - aftermath and name.startswith(f"{ending[1]}.")]
+        # One kill does not explain it, but two of the same replica do.
+        if len(set(hit)) < len(hit):
+            return True
     return any(
         fault.action.__name__ in CAUSES.get(finding["check"], ())
         and fault.was_active(since - aftermath)

@@ -13,7 +13,7 @@ from machines import DISTANCE, Failure, Lab, Machine, run, until
 # A fault that lasts this long has to be on the node's list of problems.
 LASTING = 15
 TASK_NAME = "com.docker.swarm.task.name"
-# When a fault ended a task, and its replica, such as `web.1`.
+# When a task was killed, and its replica, such as `web.1`.
 VICTIMS: list[tuple[float, str]] = []
 
 
@@ -86,18 +86,6 @@ class Fault:
             run(*nft, f"delete table {table}")
 
 
-def replicas(machine: Machine) -> list[tuple[str, str]]:
-    """The container and the replica of each task that runs on a machine."""
-    running = machine.get("/containers/json", of_engine=True)
-    tasks = [item for item in running if TASK_NAME in item["Labels"]]
-    return sorted((item["Id"], item["Labels"][TASK_NAME].rpartition(".")[0]) for item in tasks)
-
-
-def note_all_victims(machine: Machine) -> None:
-    """Adds the replicas of a machine to `VICTIMS`."""
-    VICTIMS.extend((time.monotonic(), replica) for replica in {replica for _, replica in replicas(machine)})
-
-
 def restart(fault: Fault) -> None:
     """Waggle is stopped, as for an upgrade."""
     fault.machine.stop()
@@ -123,7 +111,6 @@ def freeze(fault: Fault) -> None:
 
 def kill_engine(fault: Fault) -> None:
     """dockerd is killed."""
-    note_all_victims(fault.machine)
     fault.machine.tell_engine("kill")
     fault.last("cannot run tasks|runs no tasks")
     fault.machine.boot()
@@ -131,7 +118,6 @@ def kill_engine(fault: Fault) -> None:
 
 def power_cut(fault: Fault) -> None:
     """The machine reboots, and its two daemons start in either order."""
-    note_all_victims(fault.machine)
     fault.machine.cut_power()
     fault.last()
     if fault.dice.random() < 0.5:
@@ -213,25 +199,25 @@ def delete_link(fault: Fault) -> None:
         fault.machine.ip("link", "delete", fault.dice.choice(sorted(links)), check=False)
 
 
-def choose_victim(fault: Fault) -> str | None:
-    """The container of one of the machine's tasks, whose replica is added to `VICTIMS`."""
-    if not (tasks := replicas(fault.machine)):
-        return None
-    container, replica = fault.dice.choice(tasks)
-    VICTIMS.append((time.monotonic(), replica))
-    return container
+def choose_victim(fault: Fault) -> tuple[str, str] | None:
+    """The container and the name of one of the machine's tasks."""
+    running = fault.machine.get("/containers/json", of_engine=True)
+    tasks = sorted((item["Id"], item["Labels"][TASK_NAME]) for item in running if TASK_NAME in item["Labels"])
+    return fault.dice.choice(tasks) if tasks else None
 
 
 def kill_task(fault: Fault) -> None:
     """The container of a task is killed."""
-    if container := choose_victim(fault):
+    if victim := choose_victim(fault):
+        container, name = victim
+        VICTIMS.append((time.monotonic(), name.rpartition(".")[0]))
         fault.machine.kill(container)
 
 
 def restart_task(fault: Fault) -> None:
     """The container of a task is restarted at the engine."""
-    if container := choose_victim(fault):
-        run("docker", "-H", f"unix://{fault.machine.engine_socket}", "restart", "-t", "0", container, check=False)
+    if victim := choose_victim(fault):
+        run("docker", "-H", f"unix://{fault.machine.engine_socket}", "restart", "-t", "0", victim[0], check=False)
 
 
 def full_disk(fault: Fault) -> None:

@@ -366,6 +366,66 @@ final class ShortfallTests {
         try expectNone(for: 10)
     }
 
+    private func end(_ id: ServiceID, by stop: OutsideStop?) throws {
+        let task = try #require(cluster.state.tasks(of: id).first { $0.observed == .running })
+        let status = TaskStatus(state: .failed, message: stop?.rawValue ?? "", error: "exit 1")
+        try cluster.apply(.report(task.id, task.node ?? .none, status))
+    }
+
+    @Test(
+        "reboots and stops from outside make no loop, not even together with one failure",
+        arguments: Seeds.of(1...60 as ClosedRange<UInt64>, atLeast: 12)
+    )
+    func outsideStops(seed: UInt64) throws {
+        var generator = SeededGenerator(seed: seed)
+        let start = [0, 20, 70][Int(seed % 3)]
+        let id = try create(image: "app:late-\(start)") { spec in
+            spec.mode = .replicated(replicas: 1)
+            if seed % 2 == 0 { spec.annotations.labels[ServiceLabel.projectNode] = "a" }
+        }
+        let failure = generator.below(8)
+        for step in 0..<6 as Range<UInt64> {
+            for _ in 0..<200
+            where !cluster.state.tasks(of: id).contains(where: { $0.observed == .running }) {
+                try expectNone(for: 1)
+            }
+            try expectNone(for: 1 + Int(generator.below(50)))
+            try end(
+                id,
+                by: step == failure ? nil : generator.below(2) == 0 ? .stopped : .interrupted
+            )
+        }
+        try expectNone(for: 200)
+    }
+
+    @Test("a loop that goes on after a reboot is listed again, with its own cause")
+    func loopAfterReboot() throws {
+        let id = try create(image: "app:crash-20") { $0.mode = .replicated(replicas: 1) }
+        try cluster.pass(seconds: 10)
+        try end(id, by: .interrupted)
+        try cluster.pass(seconds: 100)
+        #expect(listed.map(\.kind) == [.crashing])
+    }
+
+    @Test("a long restart delay after a reboot is not called a loop")
+    func delayAfterReboot() throws {
+        let id = try create { spec in
+            spec.mode = .replicated(replicas: 1)
+            spec.task.restart = RestartPolicy()
+            spec.task.restart?.delay = .seconds(120)
+        }
+        try cluster.pass(seconds: 100)
+        try end(id, by: .interrupted)
+        try cluster.pass(seconds: 70)
+        #expect(
+            listed.map(\.cause) == [
+                "web: 1 task does not run: it was interrupted by a restart, and waits for its restart delay"
+            ]
+        )
+        try cluster.pass(seconds: 55)
+        try expectNone(for: 70)
+    }
+
     @Test(
         "what a deploy calls failed is listed at once",
         arguments: [("app:crash-1", 3), ("app:late-999", 135)]

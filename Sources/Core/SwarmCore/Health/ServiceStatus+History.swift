@@ -3,20 +3,23 @@ extension ServiceStatus {
     /// How long a task without a health check has to run before a deploy counts it, as for `docker service create`.
     private static let steady = Duration.seconds(5)
 
-    /// Since when the slot has had no task that ran for long; the history may have lost the beginning.
+    /// Since when the slot has had no task that ran for long, and how many have ended by themselves since.
     ///
-    /// One failure is no loop, so it counts from its time, and not from its task's creation.
-    func shortSince(_ slot: Slot) -> Timestamp {
+    /// One failure is no loop, so it counts from its time, and not from its task's creation. A reboot or
+    /// a stop from outside is no failure, and the count begins anew. The history may have lost the beginning.
+    func shortage(of slot: Slot) -> (since: Timestamp, ends: UInt32) {
         var first: Shared<SwarmTask>?
-        var failures = 0
+        var failures: UInt32 = 0
         var onlyFailure: Timestamp? {
             failures == 1 && first?.value.hasRun == true ? first?.value.times.last?.time : nil
         }
+        let restarts = slot.task.value.restarts
         for task in slot.place.tasks.reversed() {
             let isProven = rule.time(running: task) >= RestartRule.provenAfter
+            let isOwnEnd = task.value.hasEndedByItself && task.value.outsideStop == nil
             let hasFailed =
                 !task.value.isLive && !isProven
-                && (task.value.hasEndedByItself || !task.value.hasRun)
+                && (isOwnEnd || !task.value.hasRun && task.value.outsideStop == nil)
             if hasFailed || first == nil && task.value.isStanding {
                 first = task
                 if hasFailed { failures += 1 }
@@ -27,18 +30,22 @@ extension ServiceStatus {
                 task.value.isLive
                 || task.value.observed == .orphaned && task.value.desired >= .shutdown
             let end = isGivenUp ? task.value.desiredAt : task.value.times.last?.time ?? .zero
-            return max(onlyFailure ?? first?.value.meta.createdAt ?? .zero, end)
+            return (
+                max(onlyFailure ?? first?.value.meta.createdAt ?? .zero, end),
+                min(restarts, failures + (isOwnEnd ? 1 : 0))
+            )
         }
-        if let onlyFailure, first?.value.restarts == 0 { return onlyFailure }
-        return first.map(rule.firstAttempt) ?? slot.since
+        if let onlyFailure, first?.value.restarts == 0 { return (onlyFailure, restarts) }
+        return (first.map(rule.firstAttempt) ?? slot.since, restarts)
     }
 
     /// Whether the slot's tasks had been failing for long when the last one came this far.
     func isLooping(_ slot: Slot, at moment: Timestamp) -> Bool {
         let task = slot.task.value
-        return task.restarts > 0
-            && shortSince(slot).advanced(by: Shortfall.patience)
-                <= (task.restarts > 1 ? moment : task.meta.createdAt)
+        if task.restarts == 0 { return false }
+        let (since, ends) = shortage(of: slot)
+        return ends > 0
+            && since.advanced(by: Shortfall.patience) <= (ends > 1 ? moment : task.meta.createdAt)
     }
 
     /// Whether a task runs, but not yet clearly longer than one that has failed before it.
@@ -60,6 +67,9 @@ extension ServiceStatus {
         let ended = slot.lastEnded
         let end = ended?.value.observed ?? (slot.task.value.cause == .ended ? .complete : .failed)
         guard end == .complete else {
+            if let stop = ended?.value.outsideStop {
+                return Trouble(.unknown, "it was \(stop.rawValue), and waits for its restart delay")
+            }
             return Trouble(end == .rejected ? .rejected : .crashing, ended?.value.problem ?? "")
         }
         // A server that puts itself in the background ends at once; a worker ends after some work.

@@ -137,7 +137,9 @@ struct Shortfalls {
         var isShort: Bool {
             let isUpdating = [.updating, .rollbackStarted].contains(service.updateStatus?.state)
             return (slot.server == nil || isUpdating)
-                && isLong(since: max(status.shortSince(slot), service.history?.resumedAt ?? .zero))
+                && isLong(
+                    since: max(status.shortage(of: slot).since, service.history?.resumedAt ?? .zero)
+                )
         }
         /// A task that is on its way is no problem, unless those before it have failed too.
         func onItsWay(overdue trouble: Trouble = Trouble(.unknown, "")) -> Trouble? {
