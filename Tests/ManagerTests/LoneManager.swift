@@ -20,7 +20,6 @@ final class LoneManager {
         let leadership = try Leadership()
         let node = try RaftNode<ClusterMachine>(try Self.settings(folder)) {
             leadership.handle($0.store, leaderTerm: $1.leaderTerm)
-            $0.releaseChanges()
         }
         try leadership.start { entry, end in
             node.propose(entry) { result in

@@ -22,7 +22,7 @@ struct ManagerTests {
         #expect(due == commands.map { $0 == .raiseRules(.newest) })
     }
 
-    @Test("changes stay until the watchers have taken them, and go with the next entry")
+    @Test("changes stay until the watchers have taken them")
     func release() throws {
         let commands = try Founding(.init(address: "192.0.2.1:2377"), at: 1_800_000_000).commands
         var machine = ClusterMachine()

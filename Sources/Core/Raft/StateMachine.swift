@@ -23,6 +23,8 @@ public protocol StateMachine: Sendable {
     ///
     /// Throws: `MachineHalt`; earlier commands stay applied, and no further one may follow.
     mutating func apply(_ command: [UInt8], at index: UInt64) throws(MachineHalt) -> [UInt8]
+    /// Frees what was kept only for the node's watcher, which has now seen all applied commands.
+    mutating func releaseChanges()
     func pieces() -> Pieces
 }
 
@@ -32,6 +34,9 @@ extension StateMachine {
 
     /// False, unless a machine says otherwise.
     public var needsSnapshot: Bool { false }
+
+    /// Does nothing, for machines that keep only their state.
+    public mutating func releaseChanges() {}
 }
 
 /// Builds a state machine from the bytes of a snapshot.

@@ -2,19 +2,11 @@ import Base
 package import ClusterWire
 package import Raft
 package import SwarmCore
-import Synchronization
 
 /// The replicated state of a swarm: log entries are commands, snapshots are protobuf.
 package struct ClusterMachine: StateMachine {
-    /// A reference, since watchers get a copy of the machine.
-    private final class Watchers: Sendable {
-        /// They have taken all changes up to this version.
-        let seen = Mutex(Version.zero)
-    }
-
     package static var holdsSecrets: Bool { true }
 
-    private let watchers = Watchers()
     package private(set) var store = ClusterStore()
     package private(set) var needsSnapshot = false
 
@@ -22,19 +14,14 @@ package struct ClusterMachine: StateMachine {
 
     fileprivate init(_ state: ClusterState) { store = ClusterStore(state) }
 
-    /// Says that all watchers have taken their changes from `store`.
-    ///
-    /// The next entry frees those changes, and with them the removed objects and earlier versions.
-    package func releaseChanges() { watchers.seen.withLock { $0 = store.state.applied } }
+    /// Frees the changes in `store`, and with them the removed objects and earlier versions.
+    package mutating func releaseChanges() { store = ClusterStore(store.state) }
 
     /// Returns encoded `CommandResults`.
     package mutating func apply(
         _ command: [UInt8],
         at index: UInt64
     ) throws(MachineHalt) -> [UInt8] {
-        if watchers.seen.withLock({ $0 }) == store.state.applied {
-            store = ClusterStore(store.state)
-        }
         do throws(Halt) {
             let batch = try CommandBatch.read(command)
             let stamp = Stamp(version: Version(index), time: batch.time)

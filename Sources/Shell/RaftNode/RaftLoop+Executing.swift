@@ -176,6 +176,7 @@ extension RaftLoop {
         sinceSnapshot += entries.count
         raft.handle(.applied(through: last.index), at: Clock.now())
         watch?(machine, standing)
+        machine.releaseChanges()
         answerReadings()
         if sinceSnapshot >= settings.snapshotEntries
             || bytesSinceSnapshot >= settings.snapshotBytes

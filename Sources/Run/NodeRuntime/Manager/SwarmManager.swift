@@ -109,7 +109,6 @@ package final class SwarmManager: Sendable {
                 port.handle(store, isLeading: isLeading, leader: standing.leader)
                 events.note(store)
                 node.applied(store, isLeading)
-                machine.releaseChanges()
                 board.publish(
                     View(
                         state: store.state,
