@@ -33,6 +33,16 @@ package struct SwarmDoctor: Sendable {
 
     /// The document of `GET swarm/doctor`.
     package func report() async -> JSONValue {
+        for _ in 0..<3 {
+            if let report = await attempt() { return report }
+        }
+        let node = await swarm.node()
+        let why = "this node keeps losing the swarm's leader"
+        return Self.json([node.machine.name], await alone(node, why: why))
+    }
+
+    /// Nil if it has to begin again.
+    private func attempt() async -> JSONValue? {
         // An election must not count as a lost quorum.
         let state = await swarm.manager?.current(isWriting: true)
         let node = await swarm.node()
@@ -55,7 +65,7 @@ package struct SwarmDoctor: Sendable {
             canCall
             ? await examine(nodes, state, manager)
             : await alone(node, why: "a manager runs an older Waggle")
-        guard var diagnosis = examined else { return await report() }
+        guard var diagnosis = examined else { return nil }
         diagnosis.noteEncryption(in: state)
         // A manager that has failed, or cannot open the address, is reported already.
         let absent = diagnosis.findings.filter { $0.check == .node }.map(\.node)

@@ -4,9 +4,16 @@ declare work
 
 # Runs a command while node2's doctor waits for the nodes' reports.
 interrupt() {
+    local before doctor
+    before=$(nft list table inet slow)
     waggle_on 2 doctor --json > "$work/report" &
-    local doctor=$!
+    doctor=$!
     sleep 0.7
+    # The rule has counted a query once node1 examines its upstream.
+    while [ "$(nft list table inet slow)" = "$before" ]; do
+        kill -0 "$doctor" || return
+        sleep 0.05
+    done
     "$@" || return
     wait "$doctor" || true
 }
@@ -17,7 +24,7 @@ promote() {
     eventually "it examines both nodes" is_examining
 }
 
-check "a silent upstream makes each examination slow" nft 'table inet slow { chain in { type filter hook input priority 0; udp dport 53 drop; }; }'
+check "a silent upstream makes each examination slow" nft 'table inet slow { chain in { type filter hook input priority 0; udp dport 53 counter drop; }; }'
 # On a busy machine, the reports may arrive before the demotion does.
 for _ in 1 2 3 4 5 6; do
     promote
