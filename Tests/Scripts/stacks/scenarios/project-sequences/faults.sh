@@ -26,7 +26,9 @@ seen() {
         "$@" logs "kept-$name-1"
     done
 }
-is_like_compose() { diff <(seen engine 3 2>&1) <(seen docker 2>&1); }
+is_like_compose() {
+    diff <(seen engine 3 2>&1) <(seen docker 2>&1) && diff <(engine 3 logs kept-app-1 2>&1) <(docker service logs --raw kept_app 2>&1)
+}
 runs() { [ -n "$(processes 3 "$1")" ]; }
 is_healthy() { prints '^Running' docker service ps -f desired-state=running --format '{{.CurrentState}}' kept_app; }
 is_back() { prints '^ready $' docker node inspect -f '{{.Status.State}} {{.Status.Message}}' node2 && on 2 ps; }
