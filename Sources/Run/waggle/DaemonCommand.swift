@@ -94,6 +94,7 @@ package struct DaemonCommand: AsyncParsableCommand {
             if let config, configuration.gossip?.keys.isEmpty == false {
                 FileAccess.makePrivate(config)
             }
+            Heap.limitArenas()
             try await Daemon(configuration, reread: load).run()
         } catch let error as StartupError {
             throw CommandFailure(

@@ -645,6 +645,8 @@ void waggle_spawn_close_others(void *actions) {
 
 void waggle_heap_trim(void) { malloc_trim(0); }
 
+void waggle_heap_limit_arenas(int count) { mallopt(M_ARENA_MAX, count); }
+
 // The Swift runtime inside the release executable refers to this function, and the linker would
 // bind it to the version of glibc 2.35. The squares of two floats cannot overflow a double.
 __attribute__((visibility("hidden"))) float hypotf(float x, float y) {

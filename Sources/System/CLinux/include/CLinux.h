@@ -135,6 +135,9 @@ void waggle_thread_name(const char *name);
 // Returns free heap memory to the system.
 void waggle_heap_trim(void);
 
+/// Lets all threads share this many arenas of the heap.
+void waggle_heap_limit_arenas(int count);
+
 #pragma clang assume_nonnull end
 
 #endif
