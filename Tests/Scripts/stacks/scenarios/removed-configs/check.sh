@@ -13,6 +13,8 @@ replace() {
 }
 
 check "the swarm is created" docker swarm init --advertise-addr 192.0.2.1
+# Each arena but the first begins at a multiple of 64 MB, as another mapping may by chance. By default there are 8 for each core.
+check "its threads share few arenas" test "$(grep -cE '^[0-9a-f]+[048c]000000-\S+ rw-p 0+ 00:00 0 *$' "/proc/${daemons[1]}/maps")" -lt 7
 echo "{\"Name\": \"site\", \"Data\": \"$(head -c 400000 /dev/urandom | base64 -w 0)\"}" > "$work/body"
 # These fill the end of the log, which a manager keeps for others that lag.
 check "160 MB of configs come and go" replace 400
