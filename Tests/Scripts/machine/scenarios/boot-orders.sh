@@ -29,7 +29,7 @@ is_good_neighbour() {
     check "the first instruction of a task reaches it" on 1 '
         docker service create --name first --mode replicated-job --restart-condition none --network shop nginx \
             busybox wget -q -O - http://web/hostname
-        docker service ps first | grep Complete
+        docker service ps --format "{{.CurrentState}}" first | grep ^Complete
         docker service rm first'
     eventually "the bridge container answers" answers 192.0.2.1:9000
     check "the gateway bridge has its subnet" on 1 'ip -4 address show waggle_gwbridge | grep 172.19.0.1/16'

@@ -70,7 +70,7 @@ RESTART=no check "a deploy names a service that no longer restarts" prints 'web 
 check "it has replaced no task" prints "^$second$" shown 1 app_web '{{.Id}} {{.State.Pid}}'
 
 check "a command gets a harmless signal" docker kill -s USR1 app-restore-1
-eventually "it completes" prints Complete docker service ps app_restore
+eventually "it completes" prints ^Complete docker service ps --format '{{.CurrentState}}' app_restore
 RESTART=no check "a command without restart fails" refuses 'exit \(1\)' waggle_on 1 deploy broken
 check "the project is started" waggle_on 1 project start -p app
 for name in restore broken; do check "$name has run once" test "$(docker logs "app-$name-1")" = run; done
