@@ -36,6 +36,9 @@ package final class Gates: Sendable {
     /// Whether a container's first process waits at its gate.
     package func isWaiting(_ pid: Int32) -> Bool { Gate.progress(of: pid) == .waiting }
 
+    /// Whether a container's first process is gone.
+    package func hasEnded(_ pid: Int32) -> Bool { Gate.progress(of: pid) == .ended }
+
     /// Returns the body of `containers/create` with the gate, and writes the files that it mounts.
     package func add(
         to body: JSONValue,
@@ -162,9 +165,7 @@ package final class Gates: Sendable {
                 return try Gate.open(in: pid)
             }
         } catch {
-            if Gate.progress(of: pid) == .ended {
-                throw TaskNotReady("the container has ended")
-            }
+            if hasEnded(pid) { throw TaskNotReady("the container has ended") }
             guard error.isRefused else { throw error }
             if Gate.progress(of: pid) == .waiting {
                 throw TaskNotReady("the container is starting")

@@ -230,6 +230,8 @@ struct TaskConnections: TaskHost {
 
     // MARK: Stopping
 
+    func hasEnded(_ pid: Int32) -> Bool { networks.hasEnded(pid) }
+
     func drain(_ task: TaskID) async throws { try await networks.drain(task) }
 
     func unwire(_ task: TaskID) async throws {

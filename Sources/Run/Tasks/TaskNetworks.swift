@@ -48,6 +48,8 @@ package protocol TaskNetworks: Sendable {
     /// Whether it has that mark.
     func isUnhealthy(_ task: TaskID) async throws -> Bool
 
+    /// Whether its first process is gone.
+    func hasEnded(_ pid: Int32) -> Bool
     /// Takes it out of answers.
     func drain(_ task: TaskID) async throws
     /// Removes its resolver, names and interfaces.

@@ -16,7 +16,9 @@ struct StepRunner: Sendable {
         do {
             return try await attempt(step, id, task)
         } catch {
-            return .failed(Self.failure(error, of: step))
+            var failure = Self.failure(error, of: step)
+            failure.hasProcessEnded = step.process(of: task).map(host.hasEnded) ?? false
+            return .failed(failure)
         }
     }
 

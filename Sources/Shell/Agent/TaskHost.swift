@@ -76,6 +76,8 @@ package protocol TaskHost: Sendable {
     ) async throws -> Bool
     /// Gives the task's names to its networks; the task runs and is healthy.
     func announce(_ task: SwarmTask) async throws
+    /// Whether a container's first process is gone.
+    func hasEnded(_ pid: Int32) -> Bool
     /// Takes the names back; the task still runs, if it has not ended by itself.
     func drain(_ task: TaskID) async throws
     /// Removes the interfaces and closes the resolver; the task has ended.

@@ -92,6 +92,7 @@ package final class FakeManagers: Sendable {
         func announce(_ task: SwarmTask) { managers.note(task.id, "announce") }
         func followHealth(of container: String, _ engine: EngineClient) {}
         func followProjects(_ engine: EngineClient) {}
+        func hasEnded(_ pid: Int32) -> Bool { false }
         func drain(_ task: TaskID) { managers.note(task, "drain") }
         func unwire(_ task: TaskID) { managers.note(task, "unwire") }
         func clear(_ task: TaskID) { managers.note(task, "clear") }

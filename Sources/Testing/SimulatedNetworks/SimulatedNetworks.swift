@@ -41,6 +41,7 @@ package struct SimulatedNetworks: TaskNetworks {
     ) {}
     package func open(_ plan: TaskPlan, of task: SwarmTask, _ pid: Int32, files: NameFiles.Paths?) {
     }
+    package func hasEnded(_ pid: Int32) -> Bool { false }
     package func drain(_ task: TaskID) {}
     package func mark(_ task: TaskID, isUnhealthy: Bool) {}
     package func isUnhealthy(_ task: TaskID) -> Bool { false }

@@ -39,6 +39,39 @@ struct GateTests {
     }
 
     @Test(
+        "a short program ends with its exit code, however late the engine tells it",
+        arguments: [0, 3] as [Int32],
+        [false, true]
+    )
+    func lateExit(code: Int32, restartsDaemon: Bool) {
+        var world = WorkWorld(seed: 1, faults: .none)
+        world.add(task)
+        for _ in 0..<1_000 {
+            if world.containers.values.contains(where: { $0.isRunning && !$0.isAtGate }) { break }
+            world.run(milliseconds: 1)
+        }
+        world.exitUnnoticed(task.id)
+        if restartsDaemon { world.restartDaemon() }
+        world.run(milliseconds: 60_000)
+        #expect(world.status(task) == "starting starting")
+        #expect(world.retries.count == 1 && world.retries[0].hasSuffix("has not said how"))
+        world.exit(task.id, code: code)
+        world.run(milliseconds: 1_000)
+        let end = code == 0 ? "complete finished" : "failed started: task: non-zero exit (3)"
+        #expect(world.status(task) == end)
+        #expect(world.retries == [] && world.broken == [])
+    }
+
+    @Test("a task whose process cannot be found before its program has begun fails with that cause")
+    func unreachable() {
+        var world = waiting()
+        world.exitUnnoticed(task.id)
+        world.faults.isUnready = false
+        world.run(milliseconds: 5_000)
+        #expect(world.status(task).hasSuffix("networks failed: \(WorkWorld.noNamespace)"))
+    }
+
+    @Test(
         "a restart at the engine ends the task, and its program does not run again",
         arguments: ["events", "lost events", "no daemon"]
     )

@@ -374,6 +374,7 @@ struct WorkTests {
     func faults(group: Int) {
         for seed in (group * 10)..<(group * 10 + 10) {
             var world = WorkWorld(seed: UInt64(seed), faults: .many)
+            world.faults.lateExits = 15
             world.live(turns: 60)
             world.faults = .none
             // Whatever is wanted runs in the end, or was replaced by the orchestrator.

@@ -17,6 +17,8 @@ struct WorkWorld: ~Copyable {
         var lostReports: UInt32 = 0
         /// The engine drops an event, and leaves the stream open.
         var lostEvents: UInt32 = 0
+        /// A program ends as soon as it has begun, and the engine takes seconds to notice.
+        var lateExits: UInt32 = 0
         /// The steps that store a resolver or names fail, until this is false again.
         var isDiskFull = false
         /// The node's networks are not ready, until this is false again.
@@ -74,9 +76,12 @@ struct WorkWorld: ~Copyable {
         case ends(Work.StepID, Work.Step, SwarmTask?)
         case input(Work.Input)
         case engineBack
+        case exitNoticed(TaskID)
         /// Managers give the daemon its tasks.
         case assignment
     }
+
+    static let noNamespace = "no such namespace"
 
     var work: Work
     private(set) var rules: Work.Rules
@@ -95,6 +100,10 @@ struct WorkWorld: ~Copyable {
     private(set) var secrets: Set<TaskID> = []
     private(set) var broken: [String] = []
     private var isEngineUp = false
+    /// Processes that have ended, while the engine still shows them as running.
+    private var untold: Set<Int32> = []
+    /// The tasks whose programs have begun.
+    private var released: Set<TaskID> = []
     private var events: [(moment: Moment, order: Int, event: Event)] = []
     private var daemon = Daemon()
     private var count = 0
@@ -171,7 +180,12 @@ struct WorkWorld: ~Copyable {
                 _ = effect(of: step, task, id: nil)
             }
         }
-        events.removeAll { if case .engineBack = $0.event { false } else { true } }
+        events.removeAll {
+            switch $0.event {
+            case .engineBack, .exitNoticed: false
+            default: true
+            }
+        }
         daemon = Daemon()
         // A new daemon has nothing of tasks that are not its own any more.
         let known = Set(tasks.keys).union(containers.values.map(\.task))
@@ -205,6 +219,11 @@ struct WorkWorld: ~Copyable {
         if let name, containers[name]?.isRunning == true {
             set(name, .exited(code: code, cause: ""))
         }
+    }
+
+    /// The same, but the engine does not know until `exit` is called.
+    mutating func exitUnnoticed(_ id: TaskID) {
+        untold.formUnion(containers.values.filter { $0.user == id }.compactMap(\.sight.pid))
     }
 
     /// Somebody removes one of a task's containers.
@@ -250,18 +269,21 @@ struct WorkWorld: ~Copyable {
         switch event {
         case .input(let input): feed(input)
         case .assignment: assign()
+        case .exitNoticed(let id): exit(id, code: 0)
         case .engineBack:
             isEngineUp = true
             feed(.connected)
         case .ends(let id, let step, let task):
             if daemon.open[id.task] == id { daemon.open[id.task] = nil }
-            let end: Work.StepEnd
+            var end: Work.StepEnd
             if !step.isOnNode, !isEngineUp {
                 end = .failed(Work.Failure(.unknown, "the engine is away"))
             } else if faults.isDiskFull, step.isStoring {
                 end = .failed(Work.Failure(.unknown, "no space left"))
             } else if faults.isUnready, case .wire = step {
                 end = .failed(Work.Failure(.waiting, "no gateway yet"))
+            } else if step.needsNamespace, hasEnded(step, task) {
+                end = .failed(Work.Failure(.unknown, Self.noNamespace))
             } else if chance(faults.refused) {
                 end = .failed(Work.Failure(.passing, "not now"))
             } else {
@@ -269,8 +291,17 @@ struct WorkWorld: ~Copyable {
                 let isLost = chance(faults.unanswered)
                 end = isLost ? .failed(Work.Failure(.unknown, "no answer")) : result
             }
+            if case .failed(var failure) = end {
+                failure.hasProcessEnded = hasEnded(step, task)
+                end = .failed(failure)
+            }
             feed(.ended(id, end))
         }
+    }
+
+    private func hasEnded(_ step: Work.Step, _ task: SwarmTask?) -> Bool {
+        guard let pid = step.process(of: task) else { return false }
+        return untold.contains(pid) || !containers.values.contains { $0.sight.pid == pid }
     }
 
     mutating func feed(_ input: Work.Input) {
@@ -349,6 +380,10 @@ struct WorkWorld: ~Copyable {
         }
         check(!isRunning, "\(task.id) is \(report.status.state.name) and runs")
         check(!wired.contains(task.id), "\(task.id) has ended and has its interfaces")
+        check(
+            !released.contains(task.id) || !report.status.error.contains(Self.noNamespace),
+            "\(task.id) has run, and fails without its exit code"
+        )
     }
 
     // MARK: The engine and the node's network
@@ -396,6 +431,10 @@ struct WorkWorld: ~Copyable {
             let known = tasks[id]?.status.container?.pid ?? 0
             check(known == 0 || known == pid, "the program of \(id) runs twice")
             containers[name]?.isAtGate = false
+            if released.insert(id).inserted, chance(faults.lateExits) {
+                exitUnnoticed(id)
+                post(.exitNoticed(id), after: UInt64(generator.below(10_000)))
+            }
         case .stop(let container, _):
             guard let name = name(of: container) else { return .container(nil) }
             check(!announced.contains(id), "\(id) is stopped before it is drained")
@@ -505,6 +544,10 @@ extension Work.Step {
         case .serve, .announce: true
         default: false
         }
+    }
+
+    fileprivate var needsNamespace: Bool {
+        if case .wire = self { true } else { isStoring }
     }
 
     /// Whether the step needs no engine.

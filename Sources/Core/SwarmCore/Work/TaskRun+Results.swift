@@ -71,6 +71,13 @@ extension TaskRun {
             attempts.notBefore = now.advanced(milliseconds: rules.retryMilliseconds)
             return
         }
+        // Only the exit code tells whether a program that may have run has failed.
+        if failure.hasProcessEnded, failure.kind != .final, process.isReleased != .no {
+            giveUp(step)
+            attempts.cause = "its container has ended, and the engine has not said how"
+            attempts.notBefore = now.advanced(milliseconds: rules.retryMilliseconds)
+            return
+        }
         if failure.kind != .passing { giveUp(step) }
         if case .look = step { attempts.failedLooks += 1 } else { attempts.failures += 1 }
         attempts.cause = step.failurePrefix + failure.message

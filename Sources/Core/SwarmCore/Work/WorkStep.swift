@@ -73,6 +73,8 @@ extension Work {
         package var kind: Kind
         /// The engine's own message, or the cause.
         package var message: String
+        /// Whether the container's first process is gone, which the engine may not have said yet.
+        package var hasProcessEnded = false
 
         package init(_ kind: Kind, _ message: String) {
             self.kind = kind
@@ -141,6 +143,15 @@ package struct ContainerSight: Hashable, Sendable {
 }
 
 extension Work.Step {
+    /// The process that the step needs alive; nil if it needs none.
+    package func process(of task: SwarmTask?) -> Int32? {
+        switch self {
+        case .wire(let pid), .serve(let pid), .release(_, let pid, _): pid
+        case .announce: task?.status.container?.pid
+        default: nil
+        }
+    }
+
     /// Steps that take long without work for this machine have a larger limit of their own.
     var isLong: Bool {
         switch self {

@@ -205,6 +205,8 @@ final class TaskInterfaces: TaskNetworks {
         try Task.checkCancellation()
     }
 
+    func hasEnded(_ pid: Int32) -> Bool { gates.hasEnded(pid) }
+
     func admit(_ task: TaskID) { starting.withLock { $0.removeValue(forKey: task) }?.finish() }
 
     func disconnect(_ task: TaskID) async throws {

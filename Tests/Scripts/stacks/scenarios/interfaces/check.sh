@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # A project's task has one address, is reachable before it is healthy, and comes back after a restart.
 declare work
+declare -a daemons
 
 inside() { docker exec "shop_$1.1" sh -c "$2"; }
 interfaces() { inside "$1" 'cd /sys/class/net && echo eth*'; }
@@ -62,6 +63,27 @@ serves eventually
 check "a task without restart stays down" not prints . container once
 check "the server is stopped" on 2 stop "$(container server)"
 eventually "which is a problem" refuses 'shop_server.*stopped from outside' waggle_on 1 doctor
+
+check "a job is created" docker service create -d --no-resolve-image --name short --mode replicated-job --restart-condition none \
+    --constraint node.hostname==node2 --network shop_default --health-cmd 'test -e /well' --health-interval 1s --health-retries 999 \
+    box:1 sh -c 'trap "exit 0" USR1; touch /begun; sleep 999 & wait'
+engine() { docker -H "unix://$work/2/engine/engine.sock" "$@"; }
+in_job() { engine exec "$(engine ps -qf name=short)" sh -c "$1"; }
+eventually "its program runs" in_job 'test -e /begun'
+program=$(engine inspect -f '{{.State.Pid}}' "$(engine ps -qf name=short)")
+shim=$(awk '/^PPid/ { print $2 }' "/proc/$program/status")
+kill -STOP "${daemons[2]}"
+check "it gets well while its node is paused" in_job 'touch /well'
+eventually "which the engine sees" prints '\(healthy' engine ps -f name=short
+kill -STOP "$shim"
+kill -USR1 "$program"
+kill -CONT "${daemons[2]}"
+# The engine learns of the end only after the node's attempts to announce the task.
+sleep 4
+kill -CONT "$shim"
+eventually "it ends" prints '^(Complete|Failed)' docker service ps --format '{{.CurrentState}} {{.Error}}' short
+check "with its exit code, although the engine was late" prints ^Complete docker service ps --format '{{.CurrentState}}' short
+check "the job is removed" docker service rm short
 
 check "the tasks have routers" prints router- routers
 check "the project is removed" docker stack rm shop
