@@ -44,7 +44,7 @@ struct EngineTests {
         _ agent: LoneAgent,
         _ engine: LocalEngine
     ) async throws {
-        let script = "trap 'exit 0' TERM; echo hello; while :; do sleep 0.1; done"
+        let script = "trap 'exit 0' TERM; echo hello; while :; do sleep 999 & wait; done"
         let first = SwarmTask.web(1) { spec in
             spec.command = ["/bin/sh", "-c", script]
             spec.environment = ["SLOT={{.Task.Slot}}"]

@@ -14,7 +14,7 @@ struct SwarmContainersTests {
     private static let server =
         "busybox wget -q -O - http://web/ > /first || echo failed > /first; mkdir /www; "
         + "hostname > /www/index.html; trap 'exit 0' TERM; busybox httpd -p 80 -h /www; "
-        + "while :; do sleep 0.1; done"
+        + "while :; do sleep 999 & wait; done"
 
     private func run(
         _ node: SwarmSession,

@@ -10,7 +10,7 @@ import Testing
     .timeLimit(.minutes(2))
 )
 struct SwarmImportTests {
-    private static let loop = "trap 'exit 0' TERM; while :; do sleep 0.1; done"
+    private static let loop = "trap 'exit 0' TERM; while :; do sleep 999 & wait; done"
     /// What must stay as it is while the specs are saved.
     private static let specs = [
         "service inspect web agent", "network inspect shop", "secret inspect password",

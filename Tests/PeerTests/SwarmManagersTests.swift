@@ -10,7 +10,7 @@ import Testing
     .timeLimit(.minutes(5))
 )
 struct SwarmManagersTests {
-    private static let loop = "trap 'exit 0' TERM; echo hello; while :; do sleep 0.1; done"
+    private static let loop = "trap 'exit 0' TERM; echo hello; while :; do sleep 999 & wait; done"
 
     @Test("every manager takes commands, and one may die without a failed command or a new task")
     func life() async throws {

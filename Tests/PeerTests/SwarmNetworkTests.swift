@@ -35,7 +35,7 @@ struct SwarmNetworkTests {
                 try await manager.create(
                     "web",
                     ["--network", "app", "--publish", "8080:80", "--mode", "global"],
-                    "trap 'exit 0' TERM; busybox httpd -p 80; while :; do sleep 0.1; done"
+                    "trap 'exit 0' TERM; busybox httpd -p 80; while :; do sleep 999 & wait; done"
                 )
                 #expect(await manager.runs("web", 2, image: "box:1"))
                 let isComplete = try await eventually {

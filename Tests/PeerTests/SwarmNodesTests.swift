@@ -13,7 +13,7 @@ struct SwarmNodesTests {
     /// Answers each request with the task's hostname.
     private static let server =
         "mkdir /www; hostname > /www/index.html; trap 'exit 0' TERM; echo hello; "
-        + "busybox httpd -p 80 -h /www; while :; do sleep 0.1; done"
+        + "busybox httpd -p 80 -h /www; while :; do sleep 999 & wait; done"
 
     @Test("nodes join, share tasks and networks, and the swarm outlives a drain, a cut and a kill")
     func life() async throws {

@@ -11,7 +11,7 @@ import Testing
 )
 struct SwarmPodmanTests {
     private static let image = "localhost/box:1"
-    private static let wait = "trap 'exit 0' TERM; while :; do sleep 0.1; done"
+    private static let wait = "trap 'exit 0' TERM; while :; do sleep 999 & wait; done"
 
     @Test("they run as with dockerd, outlive the daemon, and leave nothing behind")
     func session() async throws {

@@ -9,7 +9,7 @@ import Testing
     .timeLimit(.minutes(5))
 )
 struct SwarmRotationTests {
-    private static let loop = "trap 'exit 0' TERM; while :; do sleep 0.1; done"
+    private static let loop = "trap 'exit 0' TERM; while :; do sleep 999 & wait; done"
 
     @Test("tasks run on, and managers agree as before")
     func rotation() async throws {

@@ -6,7 +6,7 @@ extension SwarmSession {
     /// Answers `hello` on port 80, and exits at once when it is asked to.
     static let server =
         "mkdir /www; echo hello > /www/index.html; trap 'exit 0' TERM; busybox httpd -p 80 -h /www; "
-        + "while :; do sleep 0.1; done"
+        + "while :; do sleep 999 & wait; done"
 
     /// Starts a container outside of services that runs `server`.
     func runServer(_ name: String, _ flags: String = "") async throws {

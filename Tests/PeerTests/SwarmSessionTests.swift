@@ -20,7 +20,7 @@ import Testing
 )
 struct SwarmSessionTests {
     /// Ends at once when it is asked to.
-    private static let loop = "trap 'exit 0' TERM; echo hello; while :; do sleep 0.1; done"
+    private static let loop = "trap 'exit 0' TERM; echo hello; while :; do sleep 999 & wait; done"
 
     @Test("services run, find each other, are changed and replaced, and leave nothing behind")
     func session() async throws {

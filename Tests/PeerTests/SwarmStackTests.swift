@@ -83,7 +83,7 @@ struct SwarmStackTests {
             try await manager.create(
                 "web",
                 flags,
-                "trap 'exit 0' TERM; while :; do sleep 0.1; done"
+                "trap 'exit 0' TERM; while :; do sleep 999 & wait; done"
             )
             #expect(await manager.runs("web", 1, image: "box:1"))
             let container = try await worker.container("web.1")

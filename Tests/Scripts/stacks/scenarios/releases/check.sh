@@ -41,6 +41,8 @@ release 2 'exit 3' 'new: {build: ., command: sleep 9999}'
 check "release 2 fails, and names the way back" refuses "release 1 with 'waggle project rollback -p shop'" up --remove-orphans
 for n in 3 4 5 6 7; do
     release "$n" 'exit 3' 'new: {build: ., command: sleep 9999}'
+    # Builds take most of the time.
+    [ "$n" = 7 ] || sed -i 's/{build: \./{image: "box:1", stop_signal: SIGKILL/' compose.yaml
     check "release $n fails too" refuses 'web failed' up
 done
 check "the history keeps the one that worked" prints '^1:true 3:false 4:false 5:false 6:false current:false$' history
