@@ -1,3 +1,3 @@
 # shellcheck shell=bash disable=SC2034
 machines=3
-export WAGGLE_METRICS_LISTEN=0.0.0.0:9353
+export LAYERS=shared WAGGLE_METRICS_LISTEN=0.0.0.0:9353
