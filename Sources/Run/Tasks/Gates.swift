@@ -36,7 +36,7 @@ package final class Gates: Sendable {
     /// Whether a container's first process waits at its gate.
     package func isWaiting(_ pid: Int32) -> Bool { Gate.progress(of: pid) == .waiting }
 
-    /// Whether a container's first process is gone.
+    /// Whether a container's first process has exited.
     package func hasEnded(_ pid: Int32) -> Bool { Gate.progress(of: pid) == .ended }
 
     /// Returns the body of `containers/create` with the gate, and writes the files that it mounts.

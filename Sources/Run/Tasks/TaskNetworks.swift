@@ -48,7 +48,7 @@ package protocol TaskNetworks: Sendable {
     /// Whether it has that mark.
     func isUnhealthy(_ task: TaskID) async throws -> Bool
 
-    /// Whether its first process is gone.
+    /// Whether a container's first process has exited.
     func hasEnded(_ pid: Int32) -> Bool
     /// Takes it out of answers.
     func drain(_ task: TaskID) async throws

@@ -76,7 +76,7 @@ package protocol TaskHost: Sendable {
     ) async throws -> Bool
     /// Gives the task's names to its networks; the task runs and is healthy.
     func announce(_ task: SwarmTask) async throws
-    /// Whether a container's first process is gone.
+    /// Whether a container's first process has exited.
     func hasEnded(_ pid: Int32) -> Bool
     /// Takes the names back; the task still runs, if it has not ended by itself.
     func drain(_ task: TaskID) async throws

@@ -54,7 +54,7 @@ struct GateTests {
         if restartsDaemon { world.restartDaemon() }
         world.run(milliseconds: 60_000)
         #expect(world.status(task) == "starting starting")
-        #expect(world.retries.count == 1 && world.retries[0].hasSuffix("has not said how"))
+        #expect(world.retries.count == 1 && world.retries[0].hasSuffix("container's exit code"))
         world.exit(task.id, code: code)
         world.run(milliseconds: 1_000)
         let end = code == 0 ? "complete finished" : "failed started: task: non-zero exit (3)"

@@ -74,7 +74,7 @@ extension TaskRun {
         // Only the exit code tells whether a program that may have run has failed.
         if failure.hasProcessEnded, failure.kind != .final, process.isReleased != .no {
             giveUp(step)
-            attempts.cause = "its container has ended, and the engine has not said how"
+            attempts.cause = "the engine has not reported its container's exit code"
             attempts.notBefore = now.advanced(milliseconds: rules.retryMilliseconds)
             return
         }

@@ -73,7 +73,7 @@ extension Work {
         package var kind: Kind
         /// The engine's own message, or the cause.
         package var message: String
-        /// Whether the container's first process is gone, which the engine may not have said yet.
+        /// Whether the container's first process has exited; the engine may report that later.
         package var hasProcessEnded = false
 
         package init(_ kind: Kind, _ message: String) {
