@@ -22,9 +22,12 @@ back_up() {
     step "$1" "$(commands volumes 'Back up a volume' | grep '^    waggle volume export')"
     check "and starts again" waggle_on "$1" project start db
 }
+# The nodes see each other's processes, so a node that takes this one's place would adopt its containers.
 fail() {
+    local engine=(docker -H "unix://$work/$1/engine/engine.sock")
     kill_daemon "$1"
     ip link set "port$1" down
+    "${engine[@]}" ps -q | xargs -r "${engine[@]}" kill > /dev/null
 }
 is_back() {
     check "the database has its $2 rows" prints "^$2$" sql "$1" 'select count(*) from t'
