@@ -85,8 +85,10 @@ struct SwarmGossipTests {
                 $0.followBackends(
                     kept: [],
                     heard: { _ in },
-                    peers: one.peers.publish,
-                    backends: board.publish
+                    destinations: { [peers = one.peers] in
+                        $0.map(peers.publish)
+                        $1.map(board.publish)
+                    }
                 )
             }
             try await one.enter(swarmKeys(), followed: ["shop"])

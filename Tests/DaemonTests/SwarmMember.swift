@@ -40,7 +40,9 @@ final class SwarmMember: Sendable {
             try ControlState.start(settings, inherited: [], logger: logger)
         }
         control = Mutex(GossipControl(settings, loop: loop, logger: logger))
-        try await loop.perform { [peers] in $0.gossip.readers.peers = peers.publish }
+        try await loop.perform { [peers] state in
+            state.gossip.readers.destinations = { new, _ in new.map(peers.publish) }
+        }
         try await gossip.begin()
     }
 
@@ -68,8 +70,10 @@ final class SwarmMember: Sendable {
             state.followBackends(
                 kept: [Self.network],
                 heard: { _ in },
-                peers: self.peers.publish,
-                backends: board.publish
+                destinations: { [peers = self.peers] in
+                    $0.map(peers.publish)
+                    $1.map(board.publish)
+                }
             )
         }
         var swarm = swarm(swarmKeys())

@@ -30,7 +30,7 @@ struct NetworkUpkeepTests {
     private func backends(_ basis: NetworkBackends.Basis) -> NetworkUpkeep.Input {
         var shop = NetworkBackends(basis: basis)
         if basis == .table { shop.services[IPv4Address(10, 0, 0, 2)] = [IPv4Address(10, 0, 0, 3)] }
-        return .backends(["shop": shop, "slow": NetworkBackends(basis: .unknown)])
+        return .destinations(nil, ["shop": shop, "slow": NetworkBackends(basis: .unknown)])
     }
 
     @Test("a container starts as soon as the kernel has the services of its own networks")

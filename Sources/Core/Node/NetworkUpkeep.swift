@@ -26,9 +26,9 @@ package struct NetworkUpkeep: Sendable {
     package enum Input: Sendable {
         /// What does not work after a job, or why it has failed.
         case ended(Job, Result<[OverlayProblem]?, NodeFault>)
-        case backends(Backends)
-        /// The containers of other nodes, for the networks whose tables have arrived.
-        case peers([OverlayID: [OverlayPeer]])
+        /// The containers of other nodes, for the networks whose tables have arrived, and the
+        /// backends; nil is no change.
+        case destinations([OverlayID: [OverlayPeer]]?, Backends?)
         /// The nodes whose entries in those tables are kept up to date.
         case heard(Set<IPAddress>)
         /// A container waits for the services of the networks with these ids; `admit` follows.
@@ -228,14 +228,11 @@ package struct NetworkUpkeep: Sendable {
             backends.lagging = lagging
             // A failure before that is the failure of `prepare`.
             if isReady { return note(found) }
-        case .peers(let new):
-            backends.peers = new
+        case .destinations(let peers, let new):
+            (backends.peers, backends.new) = (peers ?? backends.peers, new ?? backends.new)
             lanes.steer.wake()
         case .heard(let nodes):
             backends.silent.note(heard: nodes)
-            lanes.steer.wake()
-        case .backends(let new):
-            backends.new = new
             lanes.steer.wake()
         case .starting(let task, let networks): starting.add(task, on: networks, at: now)
         case .reloaded: lanes.update.wake()

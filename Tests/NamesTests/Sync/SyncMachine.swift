@@ -94,6 +94,7 @@ final class SyncDaemon {
     /// Whether it has found its containers, and so announces their addresses.
     var hasAdopted = false
     /// The backends that the engine reported last.
+    var peers: Peers = [:]
     var backends: Backends = [:]
     /// The nodes that it reported as heard, and since when.
     var heard: [IPAddress: Moment] = [:]

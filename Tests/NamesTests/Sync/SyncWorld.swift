@@ -212,14 +212,15 @@ final class SyncWorld {
                 daemon.heard = Dictionary(
                     uniqueKeysWithValues: nodes.map { ($0, daemon.heard[$0] ?? now) }
                 )
-            case .peers(let peers):
-                machine.peers.merge(peers) { $1 }
-                observe(machine)
-            case .backends(let all):
-                daemon.backends = all
-                machine.backends = machine.backends.filter { all[$0.key] != nil }
-                for (network, new) in all where new.basis != .unknown {
-                    machine.backends[network] = new.services
+            case .destinations(let peers, let all):
+                daemon.peers = peers ?? daemon.peers
+                machine.peers.merge(peers ?? [:]) { $1 }
+                if let all {
+                    daemon.backends = all
+                    machine.backends = machine.backends.filter { all[$0.key] != nil }
+                    for (network, new) in all where new.basis != .unknown {
+                        machine.backends[network] = new.services
+                    }
                 }
                 observe(machine)
             case .audited(let differences): audits.append(differences)

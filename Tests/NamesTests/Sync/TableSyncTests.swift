@@ -342,6 +342,35 @@ struct TableSyncTests {
         }
     }
 
+    @Test("a table that comes late reports no peer before its backends")
+    func lateTable() {
+        for seed in Self.seeds(6) {
+            guard let world = fullSwarm(seed, networks: 18, lose: { _ in }) else { continue }
+            let (other, machine) = (world.machines[0], world.machines[1])
+            world.stop(machine)
+            (world.streamsLeft, world.joinDelay) = (1, 400)
+            world.start(machine)
+            world.advance(milliseconds: 12_000)
+            // The kernel's earlier backends end with a change of the node's own tasks.
+            for network in 0..<18 { world.addTask(to: machine, network: network, service: 1) }
+            func lacking() -> [String] {
+                other.tasks.compactMap { task in
+                    let id = "\(SyncWorld.ids[task.network])"
+                    let backends = task.vip.flatMap { machine.backends[id]?[$0] } ?? []
+                    return backends.contains(task.address) ? nil : id
+                }
+            }
+            #expect(lacking() != [], "seed \(seed)")
+            var gaps: Set<String> = []
+            world.observe = { _ in
+                gaps.formUnion(lacking().filter { machine.daemon?.peers[$0]?.isEmpty == false })
+            }
+            world.streamsLeft = .max
+            world.expectRest(within: 10_000)
+            #expect(gaps == [], "seed \(seed)")
+        }
+    }
+
     @Test("with 300 networks and lost streams, a restart takes no task from any kernel")
     func manyNetworks() {
         for seed in Self.seeds(6) {

@@ -57,11 +57,9 @@ extension ControlState {
     mutating func followBackends(
         kept: [String],
         heard: @escaping (Set<IPAddress>) -> Void,
-        peers: @escaping (Peers) -> Void,
-        backends: @escaping (Backends) -> Void
+        destinations: @escaping (Peers?, Backends?) -> Void
     ) {
-        gossip.readers.heard = heard
-        (gossip.readers.peers, gossip.readers.backends) = (peers, backends)
+        (gossip.readers.heard, gossip.readers.destinations) = (heard, destinations)
         tell(.balance(kept: Set(kept.map { NetworkID($0) })))
     }
 
@@ -125,8 +123,8 @@ extension ControlState {
             case .tables(let inputs): gossip.service?.node.change(inputs)
             case .names(let effect): publish(effect)
             case .heard(let nodes): gossip.readers.heard(nodes)
-            case .peers(let peers): gossip.readers.peers(peers)
-            case .backends(let backends): gossip.readers.backends(backends)
+            case .destinations(let peers, let backends):
+                gossip.readers.destinations(peers, backends)
             case .audited(let differences): gossip.readers.endAudits(differences)
             case .save: gossip.service?.save()
             case .replaceIdentity: gossip.readers.replaceIdentity()

@@ -83,7 +83,7 @@ actor GossipControl {
     func leave() async {
         _ = await ask(.leaveSwarm)
         announce { $0.ports = .starting }
-        try? await loop.perform { $0.gossip.readers.backends = { _ in } }
+        try? await loop.perform { $0.gossip.readers.destinations = { _, _ in } }
     }
 
     /// Ends gossip with the daemon, without waiting for a command's turn.

@@ -52,8 +52,7 @@ struct GossipState: ~Copyable {
     /// Who gets the outputs of `tables`; they are called on the control thread, in order.
     struct Readers {
         var heard: (Set<IPAddress>) -> Void = { _ in }
-        var peers: (Peers) -> Void = { _ in }
-        var backends: (Backends) -> Void = { _ in }
+        var destinations: (Peers?, Backends?) -> Void = { _, _ in }
         var members: () -> Void = {}
         var replaceIdentity: () -> Void = {}
         /// The commands that wait for an audit.

@@ -390,7 +390,8 @@ final class MemberNetworks: Sendable {
             var known: (records: Peers, peers: [OverlayID: [OverlayPeer]]) = ([:], [:])
             state.followBackends(kept: kept) {
                 post(.network(.heard($0)))
-            } peers: { all in
+            } destinations: { all, backends in
+                guard let all else { return post(.network(.destinations(nil, backends))) }
                 var peers: [OverlayID: [OverlayPeer]] = [:]
                 for (network, records) in all {
                     guard let id = OverlayID(network) else { continue }
@@ -398,9 +399,7 @@ final class MemberNetworks: Sendable {
                     peers[id] = isKnown ? known.peers[id] : records.compactMap { OverlayPeer($0) }
                 }
                 known = (all, peers)
-                post(.network(.peers(peers)))
-            } backends: {
-                post(.network(.backends($0)))
+                post(.network(.destinations(peers, backends)))
             }
         }
         let problems = await plane.replace(networks: networks, containers: containers)

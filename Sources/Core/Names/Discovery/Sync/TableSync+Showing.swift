@@ -23,7 +23,13 @@ extension TableSync {
         turn.hasAllBackends = true
     }
 
-    mutating func showPeers() {
+    /// Reports what this turn has changed.
+    mutating func showDestinations(of registry: borrowing Registry) {
+        let (peers, backends) = (changedPeers(), changedBackends(of: registry))
+        if peers != nil || backends != nil { put(.destinations(peers, backends)) }
+    }
+
+    private mutating func changedPeers() -> Peers? {
         var (hasChanged, hasOtherNodes) = (false, false)
         for id in turn.peers.sorted() {
             let table = tables[id].flatMap { isWhole($0) ? $0 : nil }
@@ -35,7 +41,7 @@ extension TableSync {
             hasChanged = true
         }
         if hasOtherNodes { showHeard() }
-        if hasChanged { put(.peers(shown.peers)) }
+        return hasChanged ? shown.peers : nil
     }
 
     /// After a restart, a node's entries belong to several runs, which gossip gives up one by one.
@@ -48,16 +54,16 @@ extension TableSync {
         put(.heard(heard))
     }
 
-    mutating func showBackends(of registry: borrowing Registry) {
-        guard let old = shown.backends else { return }
+    private mutating func changedBackends(of registry: borrowing Registry) -> Backends? {
+        guard let old = shown.backends else { return nil }
         var new = turn.hasAllBackends ? backends(after: old, of: registry) : old
         for network in turn.backends.union(turn.effect.networks).sorted()
         where !turn.hasAllBackends {
             derive(network, into: &new, after: old, registry)
         }
-        if new == old { return }
+        if new == old { return nil }
         shown.backends = new
-        put(.backends(new))
+        return new
     }
 
     /// Derives the backends of all networks.

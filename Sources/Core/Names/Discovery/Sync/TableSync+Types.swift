@@ -64,8 +64,9 @@ extension TableSync {
         ///
         /// When an entry of another node goes, its container may still run.
         case heard(Set<IPAddress>)
-        case peers(Peers)
-        case backends(Backends)
+        /// Nil is no change. They come together, since the kernel refuses connections to a service
+        /// that has no backend among the known peers.
+        case destinations(Peers?, Backends?)
         /// The differences that an audit has repaired; nil if it was not completed.
         case audited(Int?)
         /// Another machine has this node's id: store a new one, and start gossip again.

@@ -102,8 +102,7 @@ package struct TableSync: ~Copyable {
             if !kept.isEmpty { shown.patientUntil = now.advanced(milliseconds: rules.patience) }
             shown.backends = backends(after: [:], of: registry)
             put(.heard(shown.heard))
-            put(.peers(shown.peers))
-            put(.backends(shown.backends ?? [:]))
+            put(.destinations(shown.peers, shown.backends))
         case .members(let news, let isLost): take(news, isLost: isLost, &registry, at: now)
         case .news(let news, let isLost):
             if isLost { readAllAgain() }
@@ -150,8 +149,7 @@ package struct TableSync: ~Copyable {
         announceCopies(registry)
         if !turn.inputs.isEmpty { put(.tables(turn.inputs)) }
         // A container that learns a name can use the address at once.
-        showPeers()
-        showBackends(of: registry)
+        showDestinations(of: registry)
         // Unordered: the result is a set.
         let missing = Set(tables.values.lazy.filter { $0.progress != .complete }.compactMap(\.name))
         let owed = !missing.isEmpty && hasLiveMembers ? missing : []
